@@ -266,7 +266,9 @@ class _Speaker:
 
         Return once the cluster's objects are listed and the other speakers are known.
         """
-        shared, options, watches = self._shared, self._shared.options, self._shared.watches
+        shared = self._shared
+        options = shared.options
+        watches = shared.watches
         lists = watches.steps(options)
         serve_endpoints(
             group,
@@ -302,7 +304,8 @@ class _Speaker:
 
     async def _decide_first(self, group: asyncio.TaskGroup) -> None:
         """Reconcile every Service once, and tell the other speakers that this one has started."""
-        failover, decided = self._speakers.failover, self._shared.decided
+        failover = self._speakers.failover
+        decided = self._shared.decided
         for step in start_steps(failover.machine):
             match step:
                 case StartStep.RECALL_OWNERS:
@@ -364,14 +367,15 @@ class _Speaker:
         if self._shared.life.is_leaving:
             return None
         for_layer2 = await self._layer2.services.reconcile(key)
-        for_bgp = self._bgp.reconcile(ServiceKey(*key), self._layer2.services.view)
+        service = ServiceKey(*key)
+        for_bgp = self._bgp.reconcile(service, self._layer2.services.view)
         if self._connections is not None:
-            self._connections.reconcile(ServiceKey(*key), self._layer2.services.view)
-        self._replies.reconcile(ServiceKey(*key))
+            self._connections.reconcile(service, self._layer2.services.view)
+        self._replies.reconcile(service)
         if self._shared.watches.services.get(key) is None:
             self._shared.recorder.forget("Service", *key)
         if self._forwarding is not None:
-            self._forwarding.reconcile(ServiceKey(*key), self._layer2.services.view)
+            self._forwarding.reconcile(service, self._layer2.services.view)
         delays = filter(None, (for_layer2, for_bgp))
         return min(delays, key=lambda again: again.delay_s, default=None)
 
@@ -427,6 +431,7 @@ class _Speaker:
             self._config_queue.add(GUESTS)
 
     def _index_sharer(self, change: Change[AnnouncedServiceObject]) -> None:
+        """Track which Services share an address, and queue those that this change affects."""
         new = change.new
         service = announced_service_from(new) if new and new.metadata.has_sharing_key else None
         self._decide_again(self._shared.sharers.on_service(ServiceKey(*change.key), service))
@@ -459,20 +464,21 @@ class _Speaker:
             self._reload()
 
     def _expire(self) -> None:
+        """Drop the replaced configurations whose grace period has ended."""
         if not self._shared.life.is_leaving:
             self._configuration.expire()
             for key in self._replies.services:  # layer 2 has scheduled its own passes
                 self._shared.passes.add(key)
 
     def _on_view(self, view: View, nodes: Collection[NodeName] | None) -> None:
+        """Put a new view in force. If only Nodes have changed, `nodes` names them."""
         self._expiry.set(min((former.ends_at for former in view.former), default=None))
         self._layer2.set_view(view)
         self._maintenance.set_view(view)
         self._replies.set_view(view)
         speakers = len(view.nodes if view.members is None else view.members)
-        self._shared.passes.set_workers(
-            min(DEFAULT_WORKERS, 1 + _HASHES_AT_ONCE // (speakers or 1))
-        )
+        elections_at_once = 1 + _HASHES_AT_ONCE // max(speakers, 1)
+        self._shared.passes.set_workers(min(DEFAULT_WORKERS, elections_at_once))
         if nodes is None or self._speakers.is_any_at(nodes):
             self._wake()
         # last, since it may put a newer view in force

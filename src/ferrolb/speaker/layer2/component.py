@@ -20,7 +20,7 @@ from ferrolb.speaker.service_status import ServiceStatusReconciler
 from ferrolb.speaker.service_status_plan import Share
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from ferrolb.decisions.announce import View
     from ferrolb.model import InterfaceRule, IPAddress, MacAddress, ServiceKey
@@ -64,9 +64,7 @@ class Layer2:
             ),
             life=shared.life,
         )
-        self.rivals: Final = RivalReports(
-            shared, announced=lambda key: own.addresses if (own := self.services.owned(key)) else ()
-        )
+        self.rivals: Final = RivalReports(shared, announced=self._owned_addresses)
         self._statuses = ServiceStatusReconciler(
             node=shared.node,
             statuses=shared.watches.l2_statuses,
@@ -119,6 +117,10 @@ class Layer2:
             recorder=shared.recorder,
         )
 
+    def _owned_addresses(self, key: ServiceKey) -> tuple[IPAddress, ...]:
+        owned = self.services.owned(key)
+        return () if owned is None else owned.addresses
+
     def _node_owner(self, name: str) -> NodeOwner | None:
         node = self._shared.watches.nodes.get(("", name))
         return NodeOwner(name, node.metadata.uid) if node and node.metadata.uid else None
@@ -140,7 +142,8 @@ class Layer2:
         The owner is another node if this one answers on behalf of its absent speaker. The result is
         empty unless the Service's addresses are placed on nodes separately.
         """
-        keys, shares = self.services.part_keys(key), dict[NodeName, Share]()
+        keys = self.services.part_keys(key)
+        shares: dict[NodeName, Share] = {}
         if len(keys) == 1:
             return shares
         for stand_in in filter(None, map(self._speakers.stand_ins.get, keys)):
@@ -172,15 +175,17 @@ class Layer2:
 
     def recall_owners(self) -> None:
         """At startup, seed the failover state with the nodes that ServiceL2Status objects name."""
-        watches, machine = self._shared.watches, self._speakers.failover.machine
+        watches = self._shared.watches
+        machine = self._speakers.failover.machine
         for status in watches.l2_statuses.values():
-            obj = None if status.labels is None else watches.services.get(status.labels.key)
-            if obj is None or status.labels is None or not status.status.node:
+            if status.labels is None or not status.status.node:
                 continue
-            ips, listed = addresses_of(announced_service_from(obj)), status.labels.addresses
-            named = [ip for ip in ips if str(ip) in listed.split(",")] if listed else ips[:1]
+            obj = watches.services.get(status.labels.key)
+            if obj is None:
+                continue
+            ips = addresses_of(announced_service_from(obj))
             key = parse_address(status.labels.election_key)
-            for ip in (ip for ip in named if ip.version == named[0].version):
+            for ip in _reported_addresses(ips, status.labels.addresses):
                 machine.on_reported(
                     ip,
                     NodeName(status.status.node),
@@ -255,3 +260,14 @@ class Layer2:
         self._shared.write_gate.on_change(now=self._shared.now())
         self._conflicts.touch()
         self._changed()
+
+
+def _reported_addresses(ips: Sequence[IPAddress], listed: str) -> Sequence[IPAddress]:
+    """Return those of a Service's addresses that a ServiceL2Status is about, in one IP family.
+
+    `listed` has the status's addresses, separated by commas. If it is empty, the first is meant.
+    """
+    if not listed:
+        return ips[:1]
+    named = [ip for ip in ips if str(ip) in listed.split(",")]
+    return [ip for ip in named if ip.version == named[0].version]

@@ -51,7 +51,7 @@ RESTING_S: Final = 5.0
 """Seconds between two checks once the node is ready."""
 
 FAILING_S: Final = 1.0
-"""The same while the proxy's sign is bad, so that a short fault has ended before it counts."""
+"""Seconds between two checks while the proxy is unhealthy, so that a short fault does not count."""
 
 _WARNINGS: Final = (
     (Awaited.PROXY, proxy_not_healthy(HEALTH_PORT), "the service proxy is not healthy"),
@@ -127,26 +127,28 @@ class FitnessReporter:
                 keeps_connections=self._shared.options.keeps_connections,
                 findings=self._findings,
             )
-        before, self._failed = self._failed, report.failed
+        failed_before = {interface.name for interface in self._failed}
+        self._failed = report.failed
         self._speakers.publish_report(report)
-        for name in sorted(
-            {interface.name for interface in self._failed}
-            - {interface.name for interface in before}
-        ):
+        failed_now = {interface.name for interface in self._failed}
+        for name in sorted(failed_now - failed_before):
             get_logger().warning("an interface that served addresses has failed", interface=name)
 
     async def start(self) -> None:
         """Check this node's readiness for the first time; wait until elections use the result."""
-        if (members := self._speakers.members) is not None:
-            is_first = members.metadata.fitness.starting == members.names
-            await self._look()
+        members = self._speakers.members
+        if members is None:
+            return
+        are_all_starting = members.metadata.fitness.starting == members.names
+        await self._look()
+        if are_all_starting:
             with suppress(TimeoutError):
                 async with timeout(TOGETHER_S):
-                    while is_first and members.metadata.fitness.starting - {self._shared.node}:
+                    while members.metadata.fitness.starting - {self._shared.node}:
                         self._members_changed.clear()
                         await self._members_changed.wait()
-            await asyncio.sleep(HEAD_START_S if members.count() > 1 else 0)
-            self._speakers.follow_members()
+        await asyncio.sleep(HEAD_START_S if members.count() > 1 else 0)
+        self._speakers.follow_members()
 
     async def run(self) -> None:
         """Check the Node, the service proxy and the Pod network periodically, until cancelled."""
@@ -159,13 +161,16 @@ class FitnessReporter:
                 with suppress(TimeoutError):
                     async with timeout(pause_s):
                         await self._members_changed.wait()
-            began, is_at_rest = self._shared.now(), not self._members_changed.is_set()
+            began = self._shared.now()
+            is_at_rest = not self._members_changed.is_set()
             self._members_changed.clear()
             await self._look(is_at_rest=is_at_rest)
             took_s = self._shared.now() - began
 
     async def _look(self, *, is_at_rest: bool = False) -> None:
-        reporter, node = self._reporter, self._shared.watches.nodes.get(("", self._shared.node))
+        """Check the Node, the service proxy and the Pod network once, and gossip the result."""
+        reporter = self._reporter
+        node = self._shared.watches.nodes.get(("", self._shared.node))
         self._speakers.failover.follow_interfaces()  # the gateway may have changed
         proxy = await self._proxy.read(node, needs_rules=self._is_decisive(Awaited.PROXY))
         self._has_kubelet = self._has_kubelet or await self._find_kubelet()
@@ -187,6 +192,7 @@ class FitnessReporter:
             self._warn(node)
 
     def _is_decisive(self, awaited: Awaited) -> bool:
+        """Return whether a check must be thorough: the speaker is starting, or gave up on it."""
         return self._reporter.awaited is not None or awaited in self._reporter.given_up
 
     async def _way_to_pods(self) -> Pods:
@@ -209,10 +215,13 @@ class FitnessReporter:
     async def _find_kubelet(self) -> bool:
         """Return whether this node's kubelet accepts connections at the node's gossip address."""
         members = self._speakers.members
-        own = members.address_of(self._shared.node) if members and members.grace_s else None
+        if members is None or not members.grace_s:
+            return False
+        own = members.address_of(self._shared.node)
         return own is not None and bool(await is_listening(own.ip, KUBELET_PORT))
 
     def _warn(self, node: NodeObject) -> None:
+        """Keep a Warning on the Node for each thing that the speaker has given up waiting for."""
         events = {
             note: text for awaited, note, text in _WARNINGS if awaited in self._reporter.given_up
         }

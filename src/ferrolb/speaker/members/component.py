@@ -203,10 +203,15 @@ class OtherSpeakers:
         return self._machine.node_at(mac) is not None
 
     def _node_at(self, mac: MacAddress) -> NodeName | None:
+        """Return the node that has a MAC address, going by the kernel's neighbour table."""
         ips = addresses_of(mac)
-        texts, nodes = set(map(str, ips)), self._shared.watches.nodes.values()
-        found = (NodeName(node.metadata.name) for node in nodes if texts & set(node.addresses))
-        return (self.members and self.members.speaker_at(ips)) or next(found, None)
+        if self.members is not None and (speaker := self.members.speaker_at(ips)):
+            return speaker
+        texts = set(map(str, ips))
+        for node in self._shared.watches.nodes.values():
+            if texts.intersection(node.addresses):
+                return NodeName(node.metadata.name)
+        return None
 
     def foreign_hosts(self, *, is_replaceable: bool = False) -> dict[IPAddress, MacAddress]:
         """Return the addresses not announced because a foreign host has them, with its MAC.
@@ -225,16 +230,18 @@ class OtherSpeakers:
         If it completes a failover, record in the metrics how long the addresses were unanswered.
         """
         decision = self.failover.decide(key, service, endpoints, view)
-        seconds, held, now = None, self._announcer.addresses, self._shared.now()
-        for seconds in self._outages.on_decision(key, decision, held=held, now=now):
+        held = self._announcer.addresses
+        outage_s = None
+        for seconds in self._outages.on_decision(key, decision, held=held, now=self._shared.now()):
             self._failover_times.observe(seconds)
+            outage_s = seconds
         owner = decision.verdict.leader
         is_stranger = owner and view.members is not None and owner not in view.members
         if is_stranger and service and not held.keys().isdisjoint(service.addresses_in_status):
             self.recovery.on_merged()  # both have announced it, and events may name this node last
         inputs = (service, endpoints, view)
         self._shared.decision_logger.on_layer2(
-            key, inputs, decision, outage_s=seconds, state_of=self._machine.describe
+            key, inputs, decision, outage_s=outage_s, state_of=self._machine.describe
         )
         return decision
 
@@ -261,7 +268,8 @@ class OtherSpeakers:
         members = self.members
         if name in self._silent or members is None:
             return self._silent.get(name)
-        return members.silent_since(name) if self._machine.is_plain or not members.grace_s else None
+        has_stand_ins = members.grace_s > 0 and not self._machine.is_plain
+        return None if has_stand_ins else members.silent_since(name)
 
     def _on_silent(self, name: NodeName, since: float) -> None:
         if name not in self._silent:
@@ -288,8 +296,11 @@ class OtherSpeakers:
         return 0 if self.members is None else self.members.count_lifelines()
 
     def _drops(self, members: Members) -> dict[str, int]:
-        refused = self._machine.refused
-        return {**members.drops(), **({"records": refused} if refused else {})}
+        """Return how many messages of other speakers were dropped, by reason."""
+        drops = dict(members.drops())
+        if self._machine.refused:
+            drops["records"] = self._machine.refused
+        return drops
 
     def _full_metadata(self, name: NodeName) -> bytes:
         facts = self._machine.facts.get(name)

@@ -6,7 +6,7 @@ import asyncio
 import random
 from dataclasses import dataclass
 from math import inf
-from typing import TYPE_CHECKING, Final, assert_never
+from typing import TYPE_CHECKING, Final, NamedTuple, assert_never
 
 from ferrolb.decisions.announce import service_key
 from ferrolb.decisions.failover import (
@@ -62,6 +62,17 @@ class FailoverCallbacks:
     """Called with an address that another host has claimed by an unrequested ARP or NDP frame."""
 
 
+class _Placement(NamedTuple):
+    """What a ServiceL2Status says about how its node was chosen."""
+
+    election_key: IPAddress | None
+    is_pinned: bool
+
+
+_BY_OWN_HASH: Final = _Placement(election_key=None, is_pinned=False)
+"""The usual placement, which is not stored."""
+
+
 class Failover:
     """Connects `Ownership` to the gossip and to this node's sockets.
 
@@ -105,7 +116,7 @@ class Failover:
         self.check_api: Final = self._api.ask
         self._on_reply: Callable[[str, IPAddress], None] = lambda _name, _ip: None
         self._timer = Timer(self.act)
-        self._placements: dict[ServiceKey, tuple[IPAddress | None, bool]] = {}
+        self._placements: dict[ServiceKey, _Placement] = {}
         self._is_scheduled = False
         self._published: object = None
         self._macs: object = None
@@ -220,6 +231,7 @@ class Failover:
             self._timer.set_no_later_than(deadline)
 
     def _working_interfaces(self) -> tuple[list[NodeInterface], dict[str, IPAddress]]:
+        """Return the interfaces and gateways, except an interface that lost the gossip address."""
         interfaces, gateways = self._interfaces.describe()
         if self._members is not None and (own := self._members.address_of(self._node)):
             lost = self._gossip_interface.unaddressed(self._interfaces.by_index.values(), own.ip)
@@ -233,7 +245,8 @@ class Failover:
             self._checks.touch()
 
     def _carry_out(self, action: Action) -> None:  # noqa: C901, PLR0912 - a case for each action
-        announcer, frames = self._interfaces.announcer, self._interfaces.frames
+        announcer = self._interfaces.announcer
+        frames = self._interfaces.frames
         match action:
             case Send(node, data, is_tcp):
                 if self._members is not None:
@@ -242,7 +255,7 @@ class Failover:
                 if self._members is not None:
                     self._members.on_full_metadata()
             case Decide(keys):
-                self._on.wake(keys and [*map(service_key, keys)])
+                self._on.wake(None if keys is None else [service_key(key) for key in keys])
             case Probe(interface, ip, mac, is_ordinary):
                 frames.probe_through(interface, ip, mac, is_ordinary=is_ordinary)
             case Answer(interface, ip, client, client_mac, mac):
@@ -272,14 +285,16 @@ class Failover:
         self.act()
 
     def _follow_placement(self, key: ServiceKey) -> None:
-        before = self._placements.pop(key, (None, False))
-        current = self.machine.election_key(key), self.machine.is_pinned(key)
-        if any(current):
+        """Have a Service's status updated if its election key or its pin has changed."""
+        before = self._placements.pop(key, _BY_OWN_HASH)
+        current = _Placement(self.machine.election_key(key), self.machine.is_pinned(key))
+        if current != _BY_OWN_HASH:
             self._placements[key] = current
         if current != before:
             self._on.status_changed(service_key(key))
 
     def _stand_in(self, key: ServiceKey, stand_in: StandIn | None) -> None:
+        """Listen for the requests that a stand-in needs; report when standing in begins or ends."""
         ips, names = self.machine.overheard(key)
         if self._interfaces.announcer.stand_in(key, ips, names):
             self._interfaces.frames.wake()

@@ -71,34 +71,44 @@ class NodeChecks:
             self._is_touched.clear()
 
     async def _follow_kubelets(self) -> None:
-        """Learn which ports are open before a speaker is killed, so that a refusal counts then."""
+        """Try the kubelets' ports periodically: a refusal counts only if the port was just open."""
         while True:
             checks = map(self._check_kubelet, self._machine.kubelets_to_check())
             await asyncio.gather(*checks, self.check_own_kubelet(), asyncio.sleep(KUBELETS_S))
 
     async def check_own_kubelet(self) -> None:
         """Report if this node's kubelet has stopped. Others could not tell that from a firewall."""
-        ip = self._address_of(self._node) if self._members.metadata.report.has_kubelet else None
-        if ip is not None and (is_open := await is_listening(ip, KUBELET_PORT)) is not None:
+        if not self._members.metadata.report.has_kubelet:
+            return
+        is_open = await self._is_kubelet_open(self._node)
+        if is_open is not None:
             self._machine.set_kubelet(has_stopped=not is_open)
             self._act()
 
     async def _check_kubelet(self, name: NodeName) -> None:
-        ip = self._address_of(name)
-        if ip is not None and (is_open := await is_listening(ip, KUBELET_PORT)) is not None:
+        is_open = await self._is_kubelet_open(name)
+        if is_open is not None:
             self._machine.on_kubelet(name, is_open=is_open, now=now())
             self._act()
+
+    async def _is_kubelet_open(self, name: NodeName) -> bool | None:
+        """Return whether a node's kubelet port accepts or refuses; None if it does neither."""
+        ip = self._address_of(name)
+        return None if ip is None else await is_listening(ip, KUBELET_PORT)
 
     def _address_of(self, name: NodeName) -> IPAddress | None:
         if (address := self._members.address_of(name)) is not None:
             return address.ip
         node = self._nodes.get(("", name))
-        for text in () if node is None else node.addresses:
+        if node is None:
+            return None
+        for text in node.addresses:
             with suppress(ValueError):
                 return ip_address(text)
         return None
 
     async def _check(self, name: NodeName, *, has_ended: bool) -> None:
+        """Find out whether an absent speaker has exited, and whether its node is shutting down."""
         ip = self._address_of(name)
         if not has_ended and ip and await is_listening(ip, self._members.port) is False:
             self._machine.on_ended(name, now=now())
@@ -111,6 +121,7 @@ class NodeChecks:
         self._act()
 
     def _sign_of_shutdown(self, name: NodeName) -> str:
+        """Return why a Node seems to be shutting down; empty if it does not."""
         node = self._nodes.get(("", name))
         if node is None or not node.is_ready:
             return "its Node is not ready"

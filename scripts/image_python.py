@@ -16,7 +16,7 @@ _STARTED: Final = (
     "ferrolb.cli.gather",
     "ferrolb.cli.speaker",
     "ferrolb.cli.vip",
-    "ferrolb.platform.net.bfd.__main__",
+    "ferrolb.platform.bfd.__main__",
     "ferrolb.platform.pki",
 )
 """What the files of the image import by themselves."""

@@ -8,14 +8,14 @@ import msgspec
 import pytest
 from tests.support.netns import new_world
 
-from ferrolb.platform.net.bfd.messages import Order
+from ferrolb.platform.bfd.messages import Order
 
 NEW_DEVICE = """
 import subprocess, time
 from ferrolb.model import BfdProfile
 from ferrolb.platform.net import BfdPath
-from ferrolb.platform.net.bfd.driver import Driver
-from ferrolb.platform.net.bfd.receiver import Receiver
+from ferrolb.platform.bfd.driver import Driver
+from ferrolb.platform.bfd.receiver import Receiver
 
 def drivers(device, addresses):
     paths = (BfdPath(address=one, device=device) for one in addresses)
@@ -56,8 +56,8 @@ def test_sessions_that_share_a_port_recover_when_their_device_is_created_again()
 DELAYED_READ = """
 import socket, sys, time
 from ferrolb.platform.net import BfdPath
-from ferrolb.platform.net.bfd.receiver import Receiver
-from ferrolb.platform.net.bfd.sockets import find_route
+from ferrolb.platform.bfd.receiver import Receiver
+from ferrolb.platform.bfd.sockets import find_route
 
 address, port, wait_s, delay_s = sys.argv[1], int(sys.argv[2]), *map(float, sys.argv[3:])
 receiver, arrivals = Receiver(), []
@@ -87,8 +87,8 @@ def test_only_control_packets_are_read_late_and_count_from_their_arrival(
 RESTARTING_DAEMON = """
 import socket
 from ferrolb.platform.net import BfdPath
-from ferrolb.platform.net.bfd.ports import Ports
-from ferrolb.platform.net.bfd.sockets import find_route
+from ferrolb.platform.bfd.ports import Ports
+from ferrolb.platform.bfd.sockets import find_route
 
 def holding(address):
     udp = socket.socket(type=socket.SOCK_DGRAM)
@@ -125,7 +125,7 @@ def test_no_port_is_taken_while_a_daemon_that_held_one_is_away():
 def test_the_process_ends_when_the_speaker(speaker):
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     with (
-        subprocess.Popen([sys.executable, "-m", "ferrolb.platform.net.bfd"], stdin=theirs) as child,
+        subprocess.Popen([sys.executable, "-m", "ferrolb.platform.bfd"], stdin=theirs) as child,
         ours,
     ):
         theirs.close()
@@ -136,3 +136,9 @@ def test_the_process_ends_when_the_speaker(speaker):
         if speaker == "dies":
             ours.close()
         assert child.wait(60) == 0
+
+
+def test_the_process_loads_neither_asyncio_nor_the_speakers_packages():
+    script = "import sys, ferrolb.platform.bfd.__main__; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", script], text=True).split()
+    assert not {"asyncio", "ferrolb.decisions", "ferrolb.platform.net"}.intersection(loaded)

@@ -10,7 +10,7 @@ import pytest
 from tests.fakes.virtual_time import run_virtual
 
 from ferrolb.platform.net import KernelInterface
-from ferrolb.platform.net.netlink import AddressMessage
+from ferrolb.platform.netlink import AddressMessage
 from ferrolb.speaker.bgp.unnumbered import INTERVAL_S, SILENT_ROUNDS, Discovery
 
 pytestmark = pytest.mark.rule("B-112")

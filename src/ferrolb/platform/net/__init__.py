@@ -6,10 +6,10 @@ of `arp_ndp`, `gossip`, `bgp` and `bfd` decide that.
 
 from __future__ import annotations
 
+from ferrolb.platform.bfd import MAX_BFD_SESSIONS, BfdPath, BfdReport, BfdStatus
 from ferrolb.platform.net.address import source_address
 from ferrolb.platform.net.answering import AnsweringLoop, answering_loop
-from ferrolb.platform.net.bfd.messages import MAX_BFD_SESSIONS, BfdPath, BfdReport, BfdStatus
-from ferrolb.platform.net.bfd.process import BfdProcess
+from ferrolb.platform.net.bfd_process import BfdProcess
 from ferrolb.platform.net.bgp import BgpNews, BgpSession, ConnectFailed
 from ferrolb.platform.net.bgp_listener import BgpListener
 from ferrolb.platform.net.bgp_socket import BgpEndpoint, BgpSocketError
@@ -17,13 +17,6 @@ from ferrolb.platform.net.cipher import aes_gcm
 from ferrolb.platform.net.conntrack import count_connections
 from ferrolb.platform.net.echo import Echoes
 from ferrolb.platform.net.echo_driver import EchoDriver
-from ferrolb.platform.net.errors import (
-    InterfaceGoneError,
-    MissingCapabilityError,
-    NetError,
-    NetlinkError,
-    PacketSocketError,
-)
 from ferrolb.platform.net.expiring_addresses import (
     add_address,
     may_change_addresses,
@@ -89,6 +82,13 @@ from ferrolb.platform.net.tcp_sockets import (
     reset_connections_of,
     reset_connections_to,
     send_tickles,
+)
+from ferrolb.platform.net_errors import (
+    InterfaceGoneError,
+    MissingCapabilityError,
+    NetError,
+    NetlinkError,
+    PacketSocketError,
 )
 
 __all__ = [

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import BGP_PORT
-from ferrolb.platform.net.errors import NetError
+from ferrolb.platform.net_errors import NetError
 
 if TYPE_CHECKING:
     from ferrolb.model import IPAddress

@@ -7,7 +7,6 @@ import socket
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net.netlink import NLM_F_DUMP, decode_attributes
 from ferrolb.platform.net.nfnetlink import (
     MAX_DATAGRAM_BYTES,
     answers,
@@ -17,6 +16,7 @@ from ferrolb.platform.net.nfnetlink import (
     open_netfilter,
     request,
 )
+from ferrolb.platform.netlink import NLM_F_DUMP, decode_attributes
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable

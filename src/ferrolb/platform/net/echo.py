@@ -8,7 +8,7 @@ from contextlib import suppress
 from ipaddress import ip_address
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net import bpf
+from ferrolb.platform import bpf
 
 if TYPE_CHECKING:
     from collections.abc import Callable

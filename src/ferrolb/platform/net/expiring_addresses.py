@@ -12,7 +12,8 @@ from contextlib import suppress
 from ipaddress import IPv4Address
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net.netlink import (
+from ferrolb.platform.net.nfnetlink import MAX_DATAGRAM_BYTES, answers, attribute
+from ferrolb.platform.netlink import (
     IFA_F_DADFAILED,
     NLM_F_ACK,
     NLM_F_DUMP,
@@ -22,7 +23,6 @@ from ferrolb.platform.net.netlink import (
     MessageType,
     decode_messages,
 )
-from ferrolb.platform.net.nfnetlink import MAX_DATAGRAM_BYTES, answers, attribute
 
 if TYPE_CHECKING:
     from ferrolb.model import IPAddress

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from ferrolb.model.deadlines import earliest
 from ferrolb.platform.net.answering import STALL_S, Beat, answering_loop
-from ferrolb.platform.net.errors import InterfaceGoneError, PacketSocketError
 from ferrolb.platform.net.groups import GroupMemberships
 from ferrolb.platform.net.packet import (
     MAX_FRAME_BYTES,
@@ -22,6 +21,7 @@ from ferrolb.platform.net.packet import (
     SendResult,
     require_packet_sockets,
 )
+from ferrolb.platform.net_errors import InterfaceGoneError, PacketSocketError
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.protocols.arp_ndp import (
     Announcer,

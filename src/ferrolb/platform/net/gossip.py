@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform import clock
 from ferrolb.platform.net.address import destination, socket_address
-from ferrolb.platform.net.errors import NetError
 from ferrolb.platform.net.streams import Streams
+from ferrolb.platform.net_errors import NetError
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.gossip import LeaveDone, SocketAddress, StreamId

@@ -11,7 +11,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, Protocol
 
 from ferrolb.model import is_virtual_router
-from ferrolb.platform.net.netlink import (
+from ferrolb.platform.netlink import (
     ARPHRD_ETHER,
     IFA_F_DADFAILED,
     IFA_F_DEPRECATED,

@@ -6,9 +6,9 @@ import asyncio
 import socket
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net.errors import NetlinkError
 from ferrolb.platform.net.interfaces import InterfaceTable, KernelInterface
-from ferrolb.platform.net.netlink import (
+from ferrolb.platform.net_errors import NetlinkError
+from ferrolb.platform.netlink import (
     RTMGRP_IPV4_IFADDR,
     RTMGRP_IPV6_IFADDR,
     RTMGRP_LINK,

@@ -7,8 +7,8 @@ from contextlib import suppress
 from ipaddress import IPv4Address, IPv6Address
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net.errors import NetlinkError
-from ferrolb.platform.net.netlink import (
+from ferrolb.platform.net_errors import NetlinkError
+from ferrolb.platform.netlink import (
     DumpDone,
     MessageType,
     NeighbourMessage,

@@ -8,8 +8,8 @@ import struct
 import sys
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net.errors import NetlinkError
-from ferrolb.platform.net.netlink import NLM_F_REQUEST, MessageType, decode_attributes
+from ferrolb.platform.net_errors import NetlinkError
+from ferrolb.platform.netlink import NLM_F_REQUEST, MessageType, decode_attributes
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -12,7 +12,6 @@ from contextlib import suppress
 from enum import IntEnum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.platform.net.netlink import NLM_F_ACK, NLM_F_DUMP, decode_attributes
 from ferrolb.platform.net.nfnetlink import (
     MAX_DATAGRAM_BYTES,
     answers,
@@ -22,6 +21,7 @@ from ferrolb.platform.net.nfnetlink import (
     open_netfilter,
     request,
 )
+from ferrolb.platform.netlink import NLM_F_ACK, NLM_F_DUMP, decode_attributes
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from enum import Enum, unique
 from typing import Final
 
-from ferrolb.platform.net.bpf import (
+from ferrolb.platform.bpf import (
     ARP_FILTER,
     ETH_P_ARP,
     ETH_P_IPV6,
@@ -18,7 +18,7 @@ from ferrolb.platform.net.bpf import (
     attach,
     only_for,
 )
-from ferrolb.platform.net.errors import (
+from ferrolb.platform.net_errors import (
     InterfaceGoneError,
     MissingCapabilityError,
     NetError,

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.connections import LEASE_S
 from ferrolb.platform.net import nftables as nft
-from ferrolb.platform.net.netlink import ARPHRD_ETHER
 from ferrolb.platform.net.nftables import Family, Header, Hook, Is, Meta
 from ferrolb.platform.net.owned_tables import OwnedTables
+from ferrolb.platform.netlink import ARPHRD_ETHER
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping

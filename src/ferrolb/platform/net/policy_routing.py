@@ -16,9 +16,9 @@ from ipaddress import ip_address, ip_network
 from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.platform.net.errors import NetlinkError
-from ferrolb.platform.net.netlink import NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST, decode_attributes
 from ferrolb.platform.net.nfnetlink import MAX_DATAGRAM_BYTES, attribute, bodies
+from ferrolb.platform.net_errors import NetlinkError
+from ferrolb.platform.netlink import NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST, decode_attributes
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator

@@ -7,10 +7,10 @@ import struct
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net.errors import NetlinkError
-from ferrolb.platform.net.netlink import NLM_F_ACK, MessageType
 from ferrolb.platform.net.nfnetlink import attribute
 from ferrolb.platform.net.policy_routing import ask_routing
+from ferrolb.platform.net_errors import NetlinkError
+from ferrolb.platform.netlink import NLM_F_ACK, MessageType
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

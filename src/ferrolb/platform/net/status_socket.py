@@ -14,7 +14,7 @@ import struct
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net.errors import NetError
+from ferrolb.platform.net_errors import NetError
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.platform.timeouts import timeout
 

@@ -9,7 +9,7 @@ from collections import Counter
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net import bpf
+from ferrolb.platform import bpf
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.protocols.syn import HEADER_BYTES, Attempt, Reply, read_acceptance
 

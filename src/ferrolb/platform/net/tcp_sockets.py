@@ -14,8 +14,8 @@ from ipaddress import IPv4Address, ip_address
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net.netlink import NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST, decode_attributes
 from ferrolb.platform.net.nfnetlink import MAX_DATAGRAM_BYTES, answers, attribute
+from ferrolb.platform.netlink import NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST, decode_attributes
 from ferrolb.protocols.tickles import MAX_CONNECTIONS, Connection
 
 if TYPE_CHECKING:

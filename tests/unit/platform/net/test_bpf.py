@@ -3,7 +3,7 @@
 import pytest
 from tests.fakes.filter_frames import ARP_CASES, ND_CASES
 
-from ferrolb.platform.net.bpf import (
+from ferrolb.platform.bpf import (
     ARP_FILTER,
     ND_FILTER,
     PACKET_OTHERHOST,

@@ -9,7 +9,7 @@ import pytest
 from ferrolb.model import MacAddress
 from ferrolb.platform.net import KernelInterface, interface_names, interfaces_for, node_macs
 from ferrolb.platform.net.interfaces import InterfaceTable
-from ferrolb.platform.net.netlink import AddressMessage, LinkMessage
+from ferrolb.platform.netlink import AddressMessage, LinkMessage
 from ferrolb.protocols.arp_ndp import Interface
 
 MAC = MacAddress(b"\2\0\0\0\0\2")

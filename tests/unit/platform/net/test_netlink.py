@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from ferrolb.model import MacAddress
 from ferrolb.platform.net import NetlinkError
-from ferrolb.platform.net.netlink import (
+from ferrolb.platform.netlink import (
     AddressMessage,
     DumpDone,
     LinkMessage,

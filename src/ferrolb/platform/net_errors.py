@@ -8,7 +8,7 @@ REQUIRED_CAPABILITY: Final = "CAP_NET_RAW"
 
 
 class NetError(Exception):
-    """Base of this package's errors."""
+    """Base of the errors of `net`, `bpf` and `netlink`."""
 
 
 class InterfaceGoneError(NetError):

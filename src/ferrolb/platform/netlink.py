@@ -14,7 +14,7 @@ from socket import AF_INET, AF_INET6
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import IPAddress, MacAddress
-from ferrolb.platform.net.errors import NetlinkError
+from ferrolb.platform.net_errors import NetlinkError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from ferrolb.platform.net.bfd.messages import MAX_MESSAGE_BYTES, BfdReport, Order
+from ferrolb.platform.bfd import MAX_MESSAGE_BYTES, BfdReport, Order
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from ferrolb.model import BfdProfile
-    from ferrolb.platform.net.bfd.messages import BfdPath
+    from ferrolb.platform.bfd import BfdPath
 
 REPEAT_S: Final = 1.0
 """Seconds between two sends of the wanted sessions to the BFD process.
@@ -75,7 +75,7 @@ class BfdProcess:
             with theirs:
                 child = await asyncio.create_subprocess_exec(
                     *(sys.executable, "-I" if sys.flags.isolated else "-P"),
-                    *("-m", "ferrolb.platform.net.bfd"),
+                    *("-m", "ferrolb.platform.bfd"),
                     stdin=theirs.fileno(),
                     process_group=0,  # signals are for the speaker, which then orders AdminDown
                 )

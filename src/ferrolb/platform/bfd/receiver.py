@@ -11,13 +11,13 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from ferrolb.platform.net.bfd.ports import ListenAddress, Ports
+from ferrolb.platform.bfd.ports import ListenAddress, Ports
 from ferrolb.protocols.bfd import ECHO_PORT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from ferrolb.platform.net.bfd.sockets import Route
+    from ferrolb.platform.bfd.sockets import Route
 
 Handler: TypeAlias = "Callable[[bytes, int, float], None]"
 """Takes a UDP payload, its TTL, and when it arrived."""

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from enum import IntEnum, unique
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.platform.net.errors import NetError
+from ferrolb.platform.net_errors import NetError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

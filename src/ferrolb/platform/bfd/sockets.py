@@ -7,19 +7,18 @@ import secrets
 import socket
 from contextlib import contextmanager
 from dataclasses import dataclass
-from ipaddress import ip_address
+from ipaddress import IPv6Address, ip_address
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net import bpf
-from ferrolb.platform.net.address import socket_address
-from ferrolb.platform.net.netlink import decode_route, encode_route_request
+from ferrolb.platform import bpf
+from ferrolb.platform.netlink import decode_route, encode_route_request
 from ferrolb.protocols.bfd import CONTROL_PORT, ECHO_PORT, TTL
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ferrolb.model import IPAddress
-    from ferrolb.platform.net.bfd.messages import BfdPath
+    from ferrolb.platform.bfd.messages import BfdPath
 
 _SOURCE_PORTS: Final = range(49152, 65536)
 """The UDP source ports that BFD packets may use (RFC 5881 section 4)."""
@@ -51,13 +50,21 @@ class Route:
         return _is_unnumbered(self.peer)
 
 
+def _local_address(sock: socket.socket) -> IPAddress:
+    host, _, _zone = sock.getsockname()[0].partition("%")
+    ip = ip_address(host)
+    if isinstance(ip, IPv6Address) and ip.ipv4_mapped is not None:
+        return ip.ipv4_mapped
+    return ip
+
+
 def find_route(path: BfdPath) -> Route:
     """Look up the kernel's route and source address for a BFD peer, without sending it a packet."""
     peer = ip_address(path.address)
     with _opening(peer, path.device) as udp, udp:
         udp.bind((path.source_address, 0))
         udp.connect((path.address, CONTROL_PORT))
-        local = socket_address(udp.getsockname()).ip
+        local = _local_address(udp)
     index = socket.if_nametoindex(path.device) if path.device else 0
     kind = socket.SOCK_RAW | socket.SOCK_NONBLOCK
     with socket.socket(socket.AF_NETLINK, kind, socket.NETLINK_ROUTE) as kernel:

@@ -14,15 +14,15 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from ferrolb.platform.net.bfd.driver import Driver
-from ferrolb.platform.net.bfd.messages import MAX_MESSAGE_BYTES, Order
-from ferrolb.platform.net.bfd.receiver import Receiver
+from ferrolb.platform.bfd.driver import Driver
+from ferrolb.platform.bfd.messages import MAX_MESSAGE_BYTES, Order
+from ferrolb.platform.bfd.receiver import Receiver
 
 if TYPE_CHECKING:
     import socket
 
     from ferrolb.model import BfdProfile
-    from ferrolb.platform.net.bfd.messages import BfdPath
+    from ferrolb.platform.bfd.messages import BfdPath
 
 _MAX_WAIT_S: Final = 60.0
 

@@ -6,7 +6,7 @@ import gc
 import socket
 from contextlib import suppress
 
-from ferrolb.platform.net.bfd.daemon import Daemon
+from ferrolb.platform.bfd.daemon import Daemon
 
 if __name__ == "__main__":
     gc.freeze()

@@ -13,14 +13,14 @@ from functools import partial
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.net.bfd.messages import BfdReport
-from ferrolb.platform.net.bfd.sockets import (
+from ferrolb.platform.bfd.messages import BfdReport
+from ferrolb.platform.bfd.sockets import (
     find_route,
     open_echo_listener,
     open_echo_sender,
     open_sender,
 )
-from ferrolb.platform.net.bfd.status import status_of
+from ferrolb.platform.bfd.status import status_of
 from ferrolb.protocols.bfd import (
     ECHO_PORT,
     MULTIHOP_PORT,
@@ -40,9 +40,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ferrolb.model import BfdProfile
-    from ferrolb.platform.net.bfd.messages import BfdPath
-    from ferrolb.platform.net.bfd.receiver import Receiver
-    from ferrolb.platform.net.bfd.sockets import Route
+    from ferrolb.platform.bfd.messages import BfdPath
+    from ferrolb.platform.bfd.receiver import Receiver
+    from ferrolb.platform.bfd.sockets import Route
 
 REOPEN_S: Final = 1.5
 """Seconds between the tries of a BFD session that is down to look up its route and open sockets."""

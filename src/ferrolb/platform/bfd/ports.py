@@ -8,15 +8,17 @@ from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.platform.net.bfd.sockets import open_listener
-from ferrolb.platform.net.socket_table import MAX_SOCKETS
+from ferrolb.platform.bfd.sockets import open_listener
 from ferrolb.protocols.bfd import RESERVED_S, PortHistory
 
 if TYPE_CHECKING:
     import socket
 
     from ferrolb.model import IPAddress
-    from ferrolb.platform.net.bfd.sockets import Route
+    from ferrolb.platform.bfd.sockets import Route
+
+MAX_SOCKETS: Final = 100_000
+"""The most lines read from a UDP table in `/proc/net`; further sockets are missed."""
 
 _TABLES: Final = {4: ("udp", "udp6"), 6: ("udp6",)}
 """The socket tables in `/proc/net`, by IP version. An IPv6 socket can hold the IPv4 port too."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ferrolb.platform.net.bfd.messages import BfdCounters, BfdDiagnostic, BfdStatus
+from ferrolb.platform.bfd.messages import BfdCounters, BfdDiagnostic, BfdStatus
 from ferrolb.protocols.bfd import Diagnostic, State, control_port
 
 if TYPE_CHECKING:

@@ -32,7 +32,7 @@ def _measure_cpu(trial: Trial) -> None:
         time.sleep(3)
         [without] = _percent_of_core([speaker], seconds)
         bfd.configure(interval_ms=50, sessions=8)
-        child = bfd.pid_of("ferrolb.platform.net.bfd")
+        child = bfd.pid_of("ferrolb.platform.bfd")
         time.sleep(3)
         for _ in range(trial.sizes.repeats):
             of_speaker, of_child = _percent_of_core([speaker, child], seconds)

@@ -14,6 +14,7 @@ import click
 from ferrolb.cli.failover_options import FAILOVER_TIME_HELP, parse_failover_time
 from ferrolb.cli.flags import SpeakerFlags
 from ferrolb.cli.gocommand import GoCommand, WholeSeconds, hidden_flags
+from ferrolb.cli.importing import collecting_rarely
 from ferrolb.cli.metrics_options import metrics_of
 from ferrolb.cli.observe_options import observe_if_asked, observe_options
 from ferrolb.cli.program_options import probe_port, program_options, start_log
@@ -240,9 +241,10 @@ def command(ctx: click.Context, /, **_params: object) -> None:
     It reports the announcement in an event and a ServiceL2Status. The speaker accepts MetalLB's
     flags and environment variables.
     """
-    from ferrolb.platform.net import AnsweringLoop
-    from ferrolb.platform.runtime import run_program
-    from ferrolb.speaker import run_speaker
+    with collecting_rarely():
+        from ferrolb.platform.net import AnsweringLoop
+        from ferrolb.platform.runtime import run_program
+        from ferrolb.speaker import run_speaker
 
     flags = SpeakerFlags(**ctx.params)
     start_log(

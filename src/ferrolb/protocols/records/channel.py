@@ -146,12 +146,12 @@ class Channel:
         message = decode_message(datagram)
         sender, peer = message.sender, self._peers.get(message.sender)
         if message.entries is not None:
-            self.detours.follow(sender, data)
+            self.detours.on_message(sender, data, sequence=message.sequence)
             answer, _ = encode_message(self._node, message.sequence, ())
-            self._at_once += self.detours.remembered(sender, answer) or [Packet(sender, answer)]
+            self._at_once.append(self.detours.reply(sender, data, answer=answer))
             self.hasten(sender, now=now)
         elif peer is not None and peer.in_flight and peer.sequence == message.sequence:
-            self.detours.follow(sender, data)
+            self.detours.on_acknowledged(sender, data)
             peer.in_flight = []
             self._due.set(sender, now)
         return message

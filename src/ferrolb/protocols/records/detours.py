@@ -22,6 +22,9 @@ _MAGIC: Final = b"FD"
 _VIA: Final = slice(2, 10)
 _TARGET: Final = slice(10, 18)
 
+_MAX_LAG: Final = 2**16
+"""A copy lags by fewer sequence numbers than this. A restarted speaker begins at a random one."""
+
 
 class Packet(NamedTuple):
     """Bytes for another node's speaker."""
@@ -31,14 +34,24 @@ class Packet(NamedTuple):
     is_tcp: bool = False
 
 
+class _Arrival(NamedTuple):
+    """The latest message that came from a speaker without a detour."""
+
+    sequence: int
+    is_repeated: bool
+    """Whether it came more than once, which suggests that the acknowledgements get lost."""
+
+
 class Detours:
-    """Wraps and unwraps datagrams, and remembers the way by which each speaker was last heard."""
+    """Wraps and unwraps datagrams, and remembers which speakers need a detour."""
 
     def __init__(self, node: NodeName) -> None:
         self._node = node
         self._members: dict[bytes, NodeName] = {}
         self._via: dict[NodeName, NodeName] = {}
         self._tries: dict[NodeName, int] = {}
+        self._direct: dict[NodeName, _Arrival] = {}
+        self._blocked: set[NodeName] = set()  # their latest acknowledgement took a detour
 
     def set_members(self, names: Iterable[NodeName]) -> None:
         """Set the other speakers that know detours, and that the gossip does not suspect."""
@@ -46,6 +59,8 @@ class Detours:
         known = {*self._members.values()}
         self._via = {name: via for name, via in self._via.items() if {name, via} <= known}
         self._tries = {name: tries for name, tries in self._tries.items() if name in known}
+        self._direct = {name: latest for name, latest in self._direct.items() if name in known}
+        self._blocked &= known
 
     def remembered(self, to: NodeName, data: bytes) -> list[Packet]:
         """Return a copy of a datagram for the detour that has last worked, if one was needed."""
@@ -72,11 +87,54 @@ class Detours:
             return data
         return data[_TARGET.stop :] if data[_TARGET] == _id(self._node) else None
 
+    def on_message(self, sender: NodeName, data: bytes, *, sequence: int) -> None:
+        """Send to a speaker by the way that its message has needed."""
+        if _id(sender) not in self._members:
+            return
+        if not data.startswith(_MAGIC):
+            latest = self._direct.get(sender)
+            is_repeated = latest is not None and latest.sequence == sequence
+            self._direct[sender] = _Arrival(sequence, is_repeated)
+        elif self._is_needless_copy(sender, sequence):
+            return
+        self.follow(sender, data)
+
+    def on_acknowledged(self, sender: NodeName, data: bytes) -> None:
+        """Send to a speaker by the way by which its acknowledgement has come first."""
+        self.follow(sender, data)
+        if sender in self._via:
+            self._blocked.add(sender)
+        else:
+            self._blocked.discard(sender)
+
+    def reply(self, sender: NodeName, data: bytes, *, answer: bytes) -> Packet:
+        """Return the packet that takes `answer` back the way by which `data` has come."""
+        via = self._way_of(sender, data)
+        return Packet(sender, answer) if via is None else _wrap(sender, via, answer)
+
     def follow(self, sender: NodeName, data: bytes) -> None:
-        """Remember the way by which these bytes have come from a speaker."""
-        self._via.pop(sender, None)
+        """Send to a speaker by the way by which these bytes have come from it."""
+        via = self._way_of(sender, data)
+        if via is None:
+            self._via.pop(sender, None)
+        else:
+            self._via[sender] = via
+
+    def _way_of(self, sender: NodeName, data: bytes) -> NodeName | None:
+        """Return the node via which these bytes have come; None if no detour leads back."""
         if data.startswith(_MAGIC) and _id(sender) in self._members:
-            self._via[sender] = self._members.get(data[_VIA], sender)
+            return self._members.get(data[_VIA], sender)
+        return None
+
+    def _is_needless_copy(self, sender: NodeName, sequence: int) -> bool:
+        """Return whether UDP was faster than a message's detour, and seems to work both ways.
+
+        If such a copy began a detour, two speakers would keep each other on theirs for ever.
+        """
+        latest = self._direct.get(sender)
+        if latest is None or latest.is_repeated or sender in self._blocked:
+            return False
+        return (latest.sequence - sequence) % 2**32 < _MAX_LAG
 
 
 def _wrap(to: NodeName, via: NodeName, data: bytes) -> Packet:

@@ -17,9 +17,9 @@ def channels(*names):
     return found
 
 
-def exchange(every, passes, *, now):
-    """Send from n1 to n2; return the seconds until it is acknowledged, and the packets."""
-    every["n1"].send("n2", [Silent("n9")], now=now)
+def exchange(every, passes, *, now, sender="n1", to="n2"):
+    """Send a message; return the seconds until it is acknowledged, and the packets."""
+    every[sender].send(to, [Silent("n9")], now=now)
     sent = []
     for step in range(500):
         for name, channel in every.items():
@@ -27,7 +27,7 @@ def exchange(every, passes, *, now):
                 sent.append(packet)
                 if passes(name, packet):
                     every[packet.node].on_datagram(packet.data, now=now + step / 100)
-        if every["n1"].next_deadline() is None:
+        if every[sender].next_deadline() is None:
             return step / 100, sent
     return None, sent
 
@@ -45,6 +45,29 @@ def test_a_detour_is_found_kept_and_left(passes):
     _, sent = exchange(every, lambda *_: True, now=30)
     assert [packet.node for packet in sent if packet.data.startswith(b"FL")] == ["n2", "n1"]
     assert len(exchange(every, lambda *_: True, now=40)[1]) == 2
+
+
+def by_turns(every, passes):
+    """Return the exchanges of ten messages that n2 and n1 send each other by turns."""
+    ways = enumerate(5 * [("n2", "n1"), ("n1", "n2")], start=1)
+    return [exchange(every, passes, now=10 * turn, sender=a, to=b) for turn, (a, b) in ways]
+
+
+def test_speakers_that_talk_by_turns_leave_a_needless_detour():
+    every = channels("n1", "n2")
+    exchange(every, lambda _, packet: packet.is_tcp, now=0)
+    later = by_turns(every, lambda *_: True)[2:]
+    assert not [packet for _, sent in later for packet in sent if packet.is_tcp]
+
+
+@pytest.mark.parametrize("deaf", [{"n1"}, {"n2"}, {"n1", "n2"}], ids=["n1", "n2", "both"])
+def test_only_the_first_message_waits_while_udp_is_blocked(deaf):
+    def passes(_, packet):
+        return packet.is_tcp or packet.node not in deaf
+
+    every = channels("n1", "n2")
+    exchange(every, passes, now=0)
+    assert max(seconds for seconds, _ in by_turns(every, passes)) < 0.05
 
 
 def test_a_silent_speaker_gets_one_connection_a_second():

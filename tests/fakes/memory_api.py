@@ -1,7 +1,7 @@
 """An API server in memory with the methods of `ApiClient`, for whole programs in virtual time."""
 
 import asyncio
-from collections import defaultdict
+from collections import Counter, defaultdict
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime
 from functools import reduce
@@ -54,6 +54,8 @@ class MemoryApi:
 
     def __init__(self):
         self.event_messages = set()
+        self.writes = Counter()
+        """The programs' requests that write, by plural."""
         self.objects = defaultdict(dict)
         """By plural, then by namespace and name."""
         self.version = 1
@@ -105,15 +107,18 @@ class MemoryApi:
 
     async def create(self, path, body):
         plural, namespace, _ = _parse(path)
+        self.writes[plural] += 1
         if plural == "events":
             self.event_messages.add(body["message"])
             return b"{}"
         return self.put(plural, merge(body, {"metadata": {"namespace": namespace}}))
 
     async def update(self, path, body):
+        self.writes[_parse(path)[0]] += 1
         return self.put(self._find(path, body)[0], body)
 
     async def patch(self, path, body, **_):
+        self.writes[_parse(path)[0]] += 1
         if "/events/" in path:
             return b"{}"
         if "/services/" in path:
@@ -123,6 +128,7 @@ class MemoryApi:
         return self.put(plural, merge(obj, body))
 
     async def delete(self, path, **_):
+        self.writes[_parse(path)[0]] += 1
         self.remove(self._find(path)[0], _parse(path)[1:])
         return b"{}"
 

@@ -34,10 +34,15 @@ def network_down(*, age_s=0):
 class MemoryCluster:
     """Nodes are named n1, n2 and so on. The methods do what kubectl and Kubernetes would."""
 
-    def __init__(self, group, *, has_gossip, lb_class="", profile=FailoverProfile.METALLB):
+    def __init__(
+        self, group, *, has_gossip, lb_class="", profile=FailoverProfile.METALLB, **gossip
+    ):
+        """`gossip` has further fields of the speakers' `GossipOptions`."""
         self.api, self.network, self.tasks = MemoryApi(), Network(), {}
         self._group, self._has_gossip = group, has_gossip
-        self._profile = profile
+        self._gossip = {"failover_profile": profile, **gossip}
+        self.speakers = {}
+        """The latest program of each node."""
         self._common = COMMON | {"lb_class": lb_class}
 
     def start_controller(self):
@@ -58,7 +63,7 @@ class MemoryCluster:
         gossip = GossipOptions(
             bind_address=ip_address(ip),
             labels="component=speaker",
-            failover_profile=self._profile,
+            **self._gossip,
         )
         options = SpeakerOptions(
             **self._common,
@@ -69,7 +74,8 @@ class MemoryCluster:
 
         async def run():
             HOST.set((self.network, int(node[1:])))
-            await _Speaker(self.api, options, Rights(Program.SPEAKER)).run()
+            self.speakers[node] = _Speaker(self.api, options, Rights(Program.SPEAKER))
+            await self.speakers[node].run()
 
         self.tasks[node] = self._group.create_task(run())
 

@@ -1,0 +1,77 @@
+"""Whole speakers with fast failover, in memory and in virtual time."""
+
+import asyncio
+from contextlib import asynccontextmanager
+from dataclasses import replace
+
+from tests.fakes.memory_api import merge
+from tests.support.cluster import node, service
+from tests.support.memory_cluster import OWN, MemoryCluster
+
+from ferrolb.protocols.gossip import MemberCrashed, MemberLeft, MemberState, SuspectsChanged
+from ferrolb.speaker.options import CheckMode, FailoverProfile
+
+DEAD_S = 4.0
+"""From a crash until the gossip declares the speaker dead."""
+
+
+@asynccontextmanager
+async def fast_cluster(nodes, objects, **gossip):
+    """Yield a cluster whose Services have their addresses. No speaker runs yet."""
+    async with asyncio.TaskGroup() as group:
+        cluster = MemoryCluster(
+            group,
+            has_gossip=True,
+            profile=FailoverProfile.FAST,
+            forwarding_check=CheckMode.OFF,
+            **gossip,
+        )
+        for obj in (*map(node, nodes), *objects):
+            cluster.apply(obj)
+        cluster.start_controller()
+        await asyncio.sleep(3)
+        yield cluster
+        for task in cluster.tasks.values():
+            task.cancel()
+
+
+def served(name, *, homes=("other",), **spec):
+    """Return a Service, and its EndpointSlice with an endpoint on each of these nodes."""
+    labels = {"kubernetes.io/service-name": name}
+    endpoints = {
+        "kind": "EndpointSlice",
+        "metadata": {"namespace": "default", "name": name, "labels": labels},
+        "endpoints": [{"nodeName": home} for home in homes],
+    }
+    return service(name, ipFamilyPolicy="SingleStack", **spec), endpoints
+
+
+def crash(cluster, name):
+    """End a speaker without a goodbye: it is suspected at once, and dead after `DEAD_S`."""
+    drivers = cluster.network.gossip
+    [driver] = (each for each in drivers if each.membership.own.name == name)
+    membership = driver.membership
+
+    async def stay():
+        pass
+
+    def declare_dead():
+        drivers.remove(driver)
+        membership.broadcast(MemberLeft(replace(membership.own, state=MemberState.DEAD)))
+
+    driver.leave = stay
+    driver.on_event = membership.send_user = lambda *_: None
+    cluster.network.frames[int(name[1:])].set_interfaces({})
+    cluster.tasks.pop(name).cancel()
+    membership.own = replace(membership.own, state=MemberState.SUSPECT)
+    membership.broadcast(MemberCrashed(membership.own))
+    membership.broadcast(SuspectsChanged(frozenset({name})))
+    asyncio.get_running_loop().call_later(DEAD_S, declare_dead)
+
+
+def start_after_long_absence(cluster, name):
+    """Start a speaker whose Pod has been unready for long."""
+    cluster.start_speaker(name)
+    unready = {"type": "Ready", "status": "False", "lastTransitionTime": "2000-01-01T00:00:00Z"}
+    pod = cluster.api.objects["pods"][OWN, name]
+    cluster.api.put("pods", merge(pod, {"status": {"conditions": [unready]}}))

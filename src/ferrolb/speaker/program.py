@@ -313,6 +313,7 @@ class _Speaker:
                 case StartStep.REPORT_START:
                     await self._layer2.fitness.start()
                 case StartStep.DECIDE_ALL:
+                    await self._layer2.advance_own_services()
                     self._start_passes(group)
                     await decided.wait()
         failover.act()

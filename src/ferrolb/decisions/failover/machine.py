@@ -354,6 +354,17 @@ class Ownership:
         record = self._groups.of(announcement).record
         return record is not None and record.is_pinned
 
+    def is_likely_owner(self, ip: IPAddress) -> bool:
+        """Guess without an election whether this node will announce an address.
+
+        The guess is the address's record, or else the hash order among all speakers. Among n
+        speakers it takes about ln(n) hashes on average, because the first better one ends it.
+        """
+        if (record := self.records.get(ip)) is not None:
+            return record.node == self._node
+        own = rank(self._node, ip)
+        return all(own <= rank(name, ip) for name in self._speakers.present)
+
     # The decision
 
     def decide(

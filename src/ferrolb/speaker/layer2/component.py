@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.announce import addresses_of, service_key
 from ferrolb.model import BadAddress, NodeName, parse_address
 from ferrolb.platform.kube import NodeOwner, ServiceStatusWriter, announced_service_from
+from ferrolb.platform.runtime import in_pieces
 from ferrolb.speaker.layer2.conflicts import Conflicts
 from ferrolb.speaker.layer2.fitness import FitnessReporter
 from ferrolb.speaker.layer2.leftovers import Leftovers
@@ -193,6 +194,20 @@ class Layer2:
                     is_pinned=status.labels.is_pinned,
                     now=self._shared.now(),
                 )
+
+    async def advance_own_services(self) -> None:
+        """At startup, move the Services that this node will probably announce to the queue's front.
+
+        A wrong guess changes only the order in which Services are decided.
+        """
+        if self._speakers.members is None:
+            return
+        machine = self._speakers.failover.machine
+        async for obj in in_pieces(self._shared.watches.services.values()):
+            parsed = (parse_address(entry.ip) for entry in obj.ingress)
+            first = next((ip for ip in parsed if not isinstance(ip, BadAddress)), None)
+            if first is not None and machine.is_likely_owner(first):
+                self._shared.passes.advance([(obj.metadata.namespace, obj.metadata.name)])
 
     def subscribe(self) -> None:
         """Have Service changes trigger the checks for unannounced and leftover addresses."""

@@ -30,7 +30,7 @@ class Phase(Enum):
     """The speaker is starting after it was considered dead, and announces nothing yet.
 
     Kubernetes events may have reported the outage, so each Service that it announces gets a new
-    one.
+    one, unless the other speakers have kept its address on this node meanwhile.
     """
     RESUMING = auto()
     """The starting speaker evaluates each Service for the first time.

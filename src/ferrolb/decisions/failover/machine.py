@@ -354,6 +354,23 @@ class Ownership:
         record = self._groups.of(announcement).record
         return record is not None and record.is_pinned
 
+    def has_outlasted_restart(self, key: ServiceKey) -> bool:
+        """Return whether a starting speaker knows that a Service has stayed on its node.
+
+        The other speakers vouch for that by a record. They must all be eligible for the Service,
+        or they may have reported that no node can announce it.
+        """
+        announcement = self._groups.announcements.get(key)
+        if self._ctx.has_reported or self.is_plain or announcement is None:
+            return False
+        record = self._groups.of(announcement).record
+        if record is None or announcement.answering is None:
+            return False
+        is_recalled = record.term == 0  # from a status object, after all speakers were down
+        others = self._speakers.running - {self._node}
+        are_eligible = bool(others) and others.issubset(announcement.answering.verdict.order)
+        return record.node == self._node and not is_recalled and are_eligible
+
     def is_likely_owner(self, ip: IPAddress) -> bool:
         """Guess without an election whether this node will announce an address.
 

@@ -61,7 +61,7 @@ class Layer2:
                 client_metrics=shared.client_metrics,
                 recorder=shared.recorder,
                 status_changed=self._on_announced,
-                is_resumed=lambda key: shared.life.is_resuming and self._statuses.is_reported(key),
+                is_resumed=self._is_resumed,
             ),
             life=shared.life,
         )
@@ -121,6 +121,16 @@ class Layer2:
     def _owned_addresses(self, key: ServiceKey) -> tuple[IPAddress, ...]:
         owned = self.services.owned(key)
         return () if owned is None else owned.addresses
+
+    def _is_resumed(self, key: ServiceKey) -> bool:
+        """Return whether the `nodeAssigned` Event of the previous speaker here is still the newest.
+
+        After a short absence, the status object shows that. After a long one, it may be stale.
+        """
+        if self._shared.life.is_resuming:
+            return self._statuses.is_reported(key)
+        has_stayed = self._speakers.failover.machine.has_outlasted_restart(key)
+        return has_stayed and self._statuses.is_reported_alone(key)
 
     def _node_owner(self, name: str) -> NodeOwner | None:
         node = self._shared.watches.nodes.get(("", name))

@@ -11,9 +11,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Decide:
-    """Call `Ownership.decide` again for these Services, before any others; None: for all."""
+    """Call `Ownership.decide` again for these Services; None: for all."""
 
     keys: tuple[ServiceKey, ...] | None
+    is_urgent: bool = True
+    """Whether `keys` go before the other Services that wait for a decision."""
 
 
 @dataclass(frozen=True, slots=True)

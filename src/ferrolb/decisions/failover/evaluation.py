@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ferrolb.model.deadlines import earliest
 
 if TYPE_CHECKING:
-    from ferrolb.decisions.announce import ElectionGroup, View
+    from ferrolb.decisions.announce import ElectionGroup, Judgement, View
     from ferrolb.decisions.failover.announcement import Announcement, ForeignHost
     from ferrolb.decisions.failover.dependencies import Dependency
     from ferrolb.decisions.failover.groups import AddressGroup
@@ -27,6 +27,8 @@ class Evaluation:
     endpoints: Endpoints
     view: View
     now: float
+    election: Judgement | None = None
+    """The election that includes the owner; None under the plain rule."""
     dependencies: list[Dependency] = field(default_factory=list)
     recheck_at: float | None = None
     foreign_hosts: dict[IPAddress, ForeignHost] = field(default_factory=dict)

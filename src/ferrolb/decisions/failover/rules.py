@@ -53,6 +53,7 @@ def by_record(ctx: Context, ev: Evaluation) -> Announce | Withhold:
     record = ev.group.record
     owner = None if record is None else record.node
     election = ctx.cluster.elect(ev, owner=owner)
+    ev.election = election
     can_serve = is_able(ctx.node, election.verdict)
     announcement.able_since = min(announcement.able_since, ev.now) if can_serve else inf
     announcement.has_candidates = election.verdict.leader is not None

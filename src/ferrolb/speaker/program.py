@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.announce import node_matters
+from ferrolb.decisions.announce import node_matters, service_key
 from ferrolb.decisions.failover import StartStep, start_steps
 from ferrolb.model import ServiceKey
 from ferrolb.model.rbac import Program
@@ -141,7 +142,7 @@ class _Speaker:
             shared,
             interfaces,
             changed=self._on_members,
-            wake=self._wake,
+            wake_all=self._wake,
             status_changed=self._on_status_changed,
             withheld=self._reload,
         )
@@ -385,11 +386,8 @@ class _Speaker:
         drained = [] if self._connections is None else [self._connections.condition]
         return await self._configuration.reconcile(key, [*self._facts.conditions(), *drained])
 
-    def _wake(self, keys: Iterable[tuple[str, str]] | None = None) -> None:
-        """Queue all Services for reconciling; with `keys`, only those, ahead of the rest."""
-        if keys is not None:
-            self._shared.passes.add_first(keys)
-            return
+    def _wake(self) -> None:
+        """Queue all Services for reconciling."""
         announced = {*self._layer2.services.announced, *self._bgp.announced()}
         for key in {*self._shared.watches.services.keys(), *announced}:
             self._shared.passes.add(key)
@@ -474,13 +472,18 @@ class _Speaker:
     def _on_view(self, view: View, nodes: Collection[NodeName] | None) -> None:
         """Put a new view in force. If only Nodes have changed, `nodes` names them."""
         self._expiry.set(min((former.ends_at for former in view.former), default=None))
+        lost = _lost_members(self._layer2.services.view, view)
         self._layer2.set_view(view)
         self._maintenance.set_view(view)
         self._replies.set_view(view)
         speakers = len(view.nodes if view.members is None else view.members)
         elections_at_once = 1 + _HASHES_AT_ONCE // max(speakers, 1)
         self._shared.passes.set_workers(min(DEFAULT_WORKERS, elections_at_once))
-        if nodes is None or self._speakers.is_any_at(nodes):
+        uses_bgp = bool(view.routed_pools) or any(self._bgp.routed())
+        if lost and not uses_bgp:
+            for key in self._speakers.failover.machine.affected_by_loss(lost):
+                self._shared.passes.add(service_key(key))
+        elif nodes is None or self._speakers.is_any_at(nodes):
             self._wake()
         # last, since it may put a newer view in force
         self._publish_lost()
@@ -526,3 +529,11 @@ class _Speaker:
             self._interfaces.handover.on_claim(claim.ip)
             return True
         return self._layer2.on_claim(claim)
+
+
+def _lost_members(before: View | None, after: View) -> frozenset[NodeName]:
+    """Return the speakers that a view has lost; none if it differs in anything else."""
+    if before is None or before.members is None or after.members is None:
+        return frozenset()
+    is_loss = after.members < before.members and after == replace(before, members=after.members)
+    return before.members - after.members if is_loss else frozenset()

@@ -61,6 +61,7 @@ from ferrolb.decisions.announce import (
 )
 from ferrolb.decisions.election import DETOURS, RECORD_PER_ADDRESS, RECORDS, OldestProtocol
 from ferrolb.decisions.failover.actions import (
+    Decide,
     Mute,
     NodeSilent,
     Probe,
@@ -87,6 +88,7 @@ from ferrolb.decisions.failover.first_use import FirstUse
 from ferrolb.decisions.failover.groups import Groups
 from ferrolb.decisions.failover.inbox import Inbox
 from ferrolb.decisions.failover.known_hosts import KnownHosts
+from ferrolb.decisions.failover.losses import lost_speakers, owners_behind, steady_owner
 from ferrolb.decisions.failover.own_interfaces import OwnInterfaces
 from ferrolb.decisions.failover.pending import Pending
 from ferrolb.decisions.failover.plain_rule import by_plain_rule
@@ -118,7 +120,7 @@ from ferrolb.protocols.records import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 
     from ferrolb.decisions.announce import View
     from ferrolb.decisions.failover.actions import Action, Echo
@@ -227,6 +229,8 @@ class Ownership:
         self._metadata = b""
         self._is_shutting_down = False
         self._unsettled: dict[ServiceKey, Announcement] = {}
+        self._steady: dict[ServiceKey, NodeName] = {}  # with their owners; see `losses`
+        self._protocol: int | None = None  # the oldest that any member has seen lately
         self._macs: frozenset[MacAddress] = frozenset()
         self._peers: list[NodeName] = []  # the other members; if there are none, the last ones
         self._owners: set[NodeName] = set()
@@ -382,6 +386,13 @@ class Ownership:
         own = rank(self._node, ip)
         return all(own <= rank(name, ip) for name in self._speakers.present)
 
+    def affected_by_loss(self, nodes: Set[NodeName]) -> list[ServiceKey]:
+        """Return the Services to decide again because these nodes' speakers are lost."""
+        evidence = self._ctx.evidence
+        remaining = self._speakers.running.intersection(self._owners) - nodes
+        working = {name for name in remaining if evidence.verdict(name, now=self._now).is_working}
+        return [key for key in self._groups.announcements if self._steady.get(key) not in working]
+
     # The decision
 
     def decide(
@@ -401,6 +412,7 @@ class Ownership:
         self._now = now
         self.foreign_hosts.pop(key, None)
         self._unsettled.pop(key, None)
+        self._steady.pop(key, None)
         addresses: tuple[IPAddress, ...] = ()
         if service is not None and unfit_reason(service, view) is None:
             addresses = addresses_of(service)
@@ -435,6 +447,8 @@ class Ownership:
             self.foreign_hosts[key] = ev.foreign_hosts
         if not isinstance(announcement.state, _SETTLED):
             self._unsettled[key] = announcement
+        if (owner := steady_owner(ev)) is not None:
+            self._steady[key] = owner
         has_answered = announcement.answering is not None or announcement.ip in self._inherited
         self._inherited.discard(announcement.ip)
         has_withdrawn = has_answered and not answering
@@ -537,6 +551,7 @@ class Ownership:
         speakers = self._speakers
         if members == speakers.members:
             return
+        self._queue_affected(members)
         gone = speakers.members.keys() - members.keys()
         for name in gone - self._owners - {self._node}:
             self._replica.release(name, now=now)
@@ -548,7 +563,20 @@ class Ownership:
         self._oldest.on_members((member.protocol for member in members.values()), now=now)
         self._choose_peers(now)
         self._ctx.took_at = {name: at for name, at in self._ctx.took_at.items() if name in members}
-        self._inbox.on_cluster_changed()
+        self._cluster.on_changed()
+        self._pending.must_review = True
+
+    def _queue_affected(self, members: Mapping[NodeName, Speaker]) -> None:
+        """Queue the Services whose decision may change when these become the members."""
+        speakers = self._speakers
+        lost = lost_speakers(speakers.members, members)
+        all_have_api = all(member.has_api for member in speakers.members.values())
+        is_connected = self._node not in lost and not self._ctx.muted
+        if lost and all_have_api and is_connected and not self.is_plain:
+            keys = self.affected_by_loss(lost | owners_behind(speakers, lost))
+            self._pending.add(Decide(tuple(keys), is_urgent=False))
+        else:
+            self._pending.must_decide_all = True
 
     def _choose_peers(self, now: float) -> None:
         """Choose the speakers to exchange records with, and those that can relay them."""
@@ -736,6 +764,9 @@ class Ownership:
         if self._pending.must_review:
             members = (name for name in (self._node, *self._speakers.members) if name in known)
             oldest = min(known[name].oldest_protocol for name in members)
+            if self._protocol is not None and oldest != self._protocol:
+                self._pending.must_decide_all = True
+            self._protocol = oldest
             self._ctx.is_plain = oldest < RECORDS
             self._groups.set_per_address(is_per_address=oldest >= RECORD_PER_ADDRESS, now=now)
             self._watched = sorted(filter(self._cluster.watches, self._owners - {self._node}))

@@ -55,7 +55,7 @@ class OtherSpeakers:
         interfaces: Interfaces,
         *,
         changed: Callable[[Members], None],
-        wake: Callable[[Collection[ServiceKey] | None], None],
+        wake_all: Callable[[], None],
         status_changed: Callable[[ServiceKey], None],
         withheld: Callable[[], None],
     ) -> None:
@@ -78,7 +78,7 @@ class OtherSpeakers:
         self._failover_times = failover_histogram(shared.registry)
         self._crashes = CrashMetrics(shared.registry, lifelines=self._count_lifelines)
         callbacks = FailoverCallbacks(
-            wake=wake,
+            wake_all=wake_all,
             node_at=MacCache(self._node_at, keep_s=NODE_KNOWN_S).get,
             status_changed=status_changed,
             withheld=withheld,

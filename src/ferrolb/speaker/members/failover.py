@@ -31,7 +31,7 @@ from ferrolb.speaker.members.node_checks import NodeChecks
 from ferrolb.speaker.options import DEFAULT_FAILOVER_TIME_S
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection
+    from collections.abc import Callable
 
     from ferrolb.decisions.announce import Announce, View, Withhold
     from ferrolb.decisions.failover import Action, StandIn
@@ -46,8 +46,8 @@ if TYPE_CHECKING:
 class FailoverCallbacks:
     """What failover asks of the rest of the speaker, and reports to it."""
 
-    wake: Callable[[Collection[ServiceKey] | None], None]
-    """Queues these Services to have their announcement re-evaluated first; None queues all."""
+    wake_all: Callable[[], None]
+    """Queues all Services to have their announcement re-evaluated."""
     node_at: Callable[[MacAddress], NodeName | None]
     """Returns the node that has a MAC address, by the kernel's neighbour table; None if unknown."""
     status_changed: Callable[[ServiceKey], None]
@@ -89,6 +89,7 @@ class Failover:
         an address, as in MetalLB.
         """
         self._node = shared.node
+        self._passes = shared.passes
         self._interfaces = interfaces
         self._gossip_interface = GossipInterface()
         self._members = members
@@ -254,8 +255,8 @@ class Failover:
             case ReadMetadata():
                 if self._members is not None:
                     self._members.on_full_metadata()
-            case Decide(keys):
-                self._on.wake(None if keys is None else [service_key(key) for key in keys])
+            case Decide():
+                self._queue(action)
             case Probe(interface, ip, mac, is_ordinary):
                 frames.probe_through(interface, ip, mac, is_ordinary=is_ordinary)
             case Answer(interface, ip, client, client_mac, mac):
@@ -278,6 +279,15 @@ class Failover:
                 self._on.silent(node, since)
             case _:
                 assert_never(action)
+
+    def _queue(self, action: Decide) -> None:
+        if action.keys is None:
+            self._on.wake_all()
+        elif action.is_urgent:
+            self._passes.add_first(map(service_key, action.keys))
+        else:
+            for key in action.keys:
+                self._passes.add(service_key(key))
 
     def _on_api(self, *, is_reachable: bool) -> None:
         self._on.api_checked(is_reachable)

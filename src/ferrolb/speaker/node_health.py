@@ -43,10 +43,15 @@ class ProxyReader:
     def __init__(self, shared: Shared, interfaces: Interfaces) -> None:
         self._shared = shared
         self._interfaces = interfaces
+        self._healthy_at: str | None = None  # where the latest reading found a healthy proxy
         self.history: Final = ProxyHistory()
 
     async def read(self, node: NodeObject | None, *, needs_rules: bool) -> Proxy:
         """Return the proxy's health; with `needs_rules`, it must also have written its rules."""
+        if self._healthy_at and not needs_rules and await is_proxy_alive(self._healthy_at):
+            self._record(Proxy.HEALTHY, node)
+            return Proxy.HEALTHY
+        self._healthy_at = None
         addresses = node.addresses if node else ()
         own = {str(ip) for each in self._interfaces.by_index.values() for ip in each.addresses}
         host = await find_proxy(["127.0.0.1", "::1", *own.intersection(addresses)])
@@ -54,6 +59,8 @@ class ProxyReader:
             self._record(Proxy.ABSENT, node)
             return Proxy.ABSENT
         is_healthy = await is_proxy_alive(host)
+        if is_healthy:
+            self._healthy_at = host
         if is_healthy is not None:  # a busy node answers late
             self._record(Proxy.HEALTHY if is_healthy else Proxy.UNHEALTHY, node)
         if needs_rules:

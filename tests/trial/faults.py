@@ -88,7 +88,7 @@ FAULTS = {
             "False",
         ),
         "layer 2 ignores nodeSelectors": (
-            "decisions.announce.eligibility:find_eligible",
+            "decisions.announce.view:_find_eligible",
             "node in listed",
             "True",
         ),

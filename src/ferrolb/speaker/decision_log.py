@@ -130,6 +130,7 @@ class DecisionLogger:
         *,
         outage_s: float | None,
         state_of: Callable[[ServiceKey], tuple[str, str]] = lambda _: ("", ""),
+        is_deserted: Callable[[NodeName], bool] = lambda _: False,
     ) -> None:
         """Record a decision if it changes which node announces the Service."""
         service, endpoints, view = inputs
@@ -160,7 +161,15 @@ class DecisionLogger:
         self._log.add_service(
             service_key(key),
             ips or (before if isinstance(before, tuple) else ()),
-            partial(_describe_layer2, fields, inputs, decision, source=source, failed=self._failed),
+            partial(
+                _describe_layer2,
+                fields,
+                inputs,
+                decision,
+                source=source,
+                failed=self._failed,
+                is_deserted=is_deserted(source),
+            ),
             is_start=self._life.is_resuming,
         )
 
@@ -216,6 +225,7 @@ def _describe_layer2(
     *,
     source: NodeName,
     failed: frozenset[NodeName],
+    is_deserted: bool,
 ) -> dict[str, object]:
     service, endpoints, view = inputs
     verdict = decision.verdict
@@ -240,6 +250,7 @@ def _describe_layer2(
         attached = view.fitness.segments.get(name, frozenset())
         is_absent = view.members is not None and name not in view.members
         facts = {
+            "deserted": is_deserted and name == source,
             "silent": name in failed,
             "stopped": is_absent and name not in failed,
             "notSelected": name not in eligibility.listed,

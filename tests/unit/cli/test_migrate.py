@@ -129,6 +129,12 @@ def share_behind_selector(saved):
     saved.serve("web", "192.0.2.5", annotations={"metallb.io/allow-shared-ip": "key"})
 
 
+def use_address_of_other_node(saved):
+    addresses = [{"type": "InternalIP", "address": "192.0.2.5"}]
+    saved.add(node("n2") | {"status": {"addresses": addresses}})
+    saved.serve("web", "192.0.2.5", loadBalancerIP="192.0.2.5", externalTrafficPolicy="Local")
+
+
 def limit_ttl(saved, **spec):
     saved.bgp("frr-k8s", bfdProfile="near", **spec)
     saved.make("metallb.io/v1beta1", "BFDProfile", "near", spec={"minimumTtl": 254})
@@ -159,6 +165,7 @@ PROBLEMS = [
     ("sameRouter", "kubectl delete", lambda s: s.bgp("native").frr("metallb-n1")),
     ("electionDiffers", "uncordon n1", lambda s: s.images("metallb/{}:v0.14.9").add(CORDONED)),
     ("announcementEnds", "default/web", share_behind_selector),
+    ("announcementEnds", "n1 is not the Node that has", use_address_of_other_node),
     (
         "addressChanges",
         "lose 192.0.2.5 and get 192.0.2.7",

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import Counter
 from dataclasses import dataclass, field
 from functools import cached_property
 from operator import attrgetter
@@ -12,13 +11,11 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce.reasons import Hindrance, NodeRule
 from ferrolb.decisions.announce.verdict import NodeVerdict
-from ferrolb.decisions.election import Rules
 from ferrolb.model import InterfaceRule
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
-    from ferrolb.decisions.announce.view import View
     from ferrolb.model import FailedInterface, IPAddress, L2Advertisement, NodeName
 
 _NODE: Final = attrgetter("node")
@@ -119,74 +116,6 @@ class Eligibility:
             for failure in failures
             if failure.serves(addresses)
         }
-
-
-def find_eligible(advertisements: Sequence[L2Advertisement], view: View) -> Eligibility:
-    """Return which nodes may announce under these L2Advertisements; `View` caches the result."""
-    listed = _selected(advertisements)
-    candidates: list[NodeName] = []
-    excluded: list[NodeVerdict] = []
-    for node in view.everybody:
-        rule = view.excluding_rule(node) if node in listed else NodeRule.NOT_SELECTED
-        if rule is None:
-            candidates.append(node)
-        else:
-            excluded.append(NodeVerdict(node, rule))
-    ours = [node for node in candidates if node not in view.foreign]
-    hindrances = {node: _hindrance(node, advertisements, view) for node in ours}
-    placing = advertisements if Rules.PLACEMENT in view.rules else ()
-    spreading = [each for each in placing if each.is_spread]
-    bound = _selected(each for each in placing if each.is_in_subnet)
-    unbound = _selected(each for each in placing if not each.is_in_subnet)
-    return Eligibility(
-        candidates=tuple(candidates),
-        excluded=tuple(excluded),
-        listed=listed,
-        scores=_scores(advertisements if Rules.SELECTORS in view.rules else ()),
-        has_selectors=any(each.service_selectors for each in advertisements),
-        hindered={node: hindrance for node, hindrance in hindrances.items() if hindrance},
-        foreign=view.foreign,
-        failed={
-            node: _failed(node, advertisements, view)
-            for node in ours
-            if node in view.fitness.failed
-        },
-        failback_s=max((each.failback_s for each in advertisements), default=0.0),
-        has_failback_rule=any(
-            each.asks_for_failback or each.failback_s or each.preferred for each in advertisements
-        ),
-        spread=min((each.name for each in spreading), default=""),
-        evens_out=any(each.evens_out for each in spreading),
-        subnet_bound=bound - unbound,
-    )
-
-
-def _selected(advertisements: Iterable[L2Advertisement]) -> frozenset[NodeName]:
-    return frozenset(node for advertisement in advertisements for node in advertisement.nodes)
-
-
-def _scores(advertisements: Iterable[L2Advertisement]) -> Mapping[NodeName, int]:
-    scores: Counter[NodeName] = Counter()
-    for advertisement in advertisements:
-        scores.update(advertisement.preferred)
-    return MappingProxyType(dict(scores))
-
-
-def _failed(
-    node: NodeName, advertisements: Sequence[L2Advertisement], view: View
-) -> list[FailedInterface]:
-    allowed = interfaces_of(advertisements, node)
-    return [interface for interface in view.fitness.failed[node] if allowed.admits(interface.name)]
-
-
-def _hindrance(node: NodeName, advertisements: Sequence[L2Advertisement], view: View) -> Hindrance:
-    if lost := view.lost_interfaces.get(node):
-        names = interfaces_of(advertisements, node).names
-        if names is not None and names <= lost:
-            return Hindrance.NO_INTERFACE
-    if view.members is None and not view.nodes[node].is_ready:
-        return Hindrance.NOT_READY
-    return view.hindrance_of(node)
 
 
 def interfaces_of(advertisements: Sequence[L2Advertisement], node: NodeName) -> InterfaceRule:

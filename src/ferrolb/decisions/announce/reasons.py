@@ -131,6 +131,14 @@ class Reason:
 
 REASONS: Final = (
     Reason(
+        code="nodeNotServing",
+        word="deserted",
+        phrase="{} had no speaker, and had failed the forwarding check",
+        recovery="{} served again",
+        forecast="{} does not serve it",
+        is_fault=IsFault.ALWAYS,
+    ),
+    Reason(
         code="speakerCrashed",
         word="crashed",
         phrase="the speaker on {} had crashed",
@@ -374,10 +382,7 @@ REASONS: Final = (
 """All reasons, by rank: if several apply to a node, the first is reported."""
 
 _BY_NAME: Final[dict[str | Hindrance, Reason]] = {
-    name: reason
-    for reason in reversed(REASONS)
-    for name in (reason.code, reason.word, *reason.found_as)
-    if name
+    name: reason for reason in REASONS for name in (reason.word or reason.code, *reason.found_as)
 }
 
 
@@ -387,7 +392,7 @@ def reason_for(found: NodeRule | Hindrance | WithholdReason) -> Reason:
 
 
 def find_reason(name: str) -> Reason | None:
-    """Return the entry with this code or logged word; None if another release has written it."""
+    """Return the entry for a logged word or reason; None if only another release knows it."""
     return _BY_NAME.get(name)
 
 

@@ -358,6 +358,10 @@ class Ownership:
         record = self._groups.of(announcement).record
         return record is not None and record.is_pinned
 
+    def is_deserted(self, node: NodeName) -> bool:
+        """Return whether the forwarding check has ended the grace of a node's absent speaker."""
+        return self._speakers.fails_probes(node)
+
     def has_outlasted_restart(self, key: ServiceKey) -> bool:
         """Return whether a starting speaker knows that a Service has stayed on its node.
 

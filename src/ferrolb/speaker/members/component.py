@@ -241,7 +241,12 @@ class OtherSpeakers:
             self.recovery.on_merged()  # both have announced it, and events may name this node last
         inputs = (service, endpoints, view)
         self._shared.decision_logger.on_layer2(
-            key, inputs, decision, outage_s=outage_s, state_of=self._machine.describe
+            key,
+            inputs,
+            decision,
+            outage_s=outage_s,
+            state_of=self._machine.describe,
+            is_deserted=self._machine.is_deserted,
         )
         return decision
 

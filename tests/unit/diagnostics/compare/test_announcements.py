@@ -31,6 +31,7 @@ RESTING = {
     "kind": "Node",
     "metadata": {"name": FIRST, "annotations": {MAINTENANCE_ANNOTATION: "true"}},
 }
+WITH_ITS_IP = node(SECOND) | {"status": {"addresses": [{"type": "InternalIP", "address": IP}]}}
 PREFERRED = advertisement(
     preferredNodeSelectors=[{"weight": 1, "preference": {"matchLabels": {"id": SECOND}}}]
 )
@@ -68,6 +69,7 @@ BGP = [*WEB, peer("r", "10.1.0.1"), by_bgp(), *(routed("web", name, "r") for nam
         ([advertisement(interfaces=["missing"]), announced("web", FIRST, "a", "missing")], []),
         (ENDING, ["TERMINATING"]),
         ([RESTING], ["HINDERED_NODE"]),
+        ([WITH_ITS_IP], ["INTERNAL_IP"]),
         ([PREFERRED], ["NEWER_ELECTION"]),
         ([*ENDING, RESTING, PREFERRED], ["TERMINATING"]),
         ([*ENDING, RESTING, PREFERRED, announced("web", THIRD)], ["node"]),

@@ -51,9 +51,6 @@ OLD_METHODS: Final = {
     "ferrolb.decisions.announce.former.Former": {"beside": "with_deletions", "says": "matches"},
     "ferrolb.decisions.announce.unannounced.WarningDelays": {"judge": "update"},
     "ferrolb.decisions.announce.view.View": {
-        "_init_fields": "__init__",
-        "__init__": "ferrolb._compat.view:init",
-        "is_mixed": "ferrolb._compat.view:is_mixed",
         "refuses_shared": "ferrolb._compat.methods:refuses_shared",
         "standing": "eligibility",
     },
@@ -82,7 +79,12 @@ OLD_METHODS: Final = {
 }
 """For each class, the old and the current name of its renamed methods, or a function's path."""
 
-_MODULES: Final = frozenset(path.rpartition(".")[0] for path in (*OLD_NAMES, *OLD_METHODS))
+OLD_FIELDS: Final = {"ferrolb.decisions.announce.view.View": "ferrolb._compat.view:add_is_mixed"}
+"""For each class that has lost a field, the function that adds a substitute to it."""
+
+_MODULES: Final = frozenset(
+    path.rpartition(".")[0] for path in (*OLD_NAMES, *OLD_METHODS, *OLD_FIELDS)
+)
 
 
 def find_old_name(package: str, name: str) -> object:
@@ -110,6 +112,10 @@ class _OldNamesLoader(SourceFileLoader):
                 cls = getattr(module, name)
                 for old, new in methods.items():
                     setattr(cls, old, resolve_name(new) if ":" in new else getattr(cls, new))
+        for path, function in OLD_FIELDS.items():
+            parent, _, name = path.rpartition(".")
+            if parent == self.name:
+                resolve_name(function)(getattr(module, name))
 
 
 class OldNamesFinder:

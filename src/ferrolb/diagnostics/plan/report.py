@@ -272,12 +272,14 @@ def _uncertain(comparison: Comparison, effects: Sequence[Effect]) -> Iterator[st
         yield f"which earlier version of the invalid {name_some(sorted(invalid))} is in force"
     if before.snapshot.installation.is_metallb:
         yield "where MetalLB would decide differently: these are FerroLB's rules"
-    shown_by = {
-        "Pod": "which speakers run",
-        "ServiceL2Status": "whether addresses stay on their nodes",
-    }
     unread = before.snapshot.unread
-    yield from (f"{what}: {unread[kind]}" for kind, what in shown_by.items() if kind in unread)
+    if "Pod" in unread:
+        yield f"which speakers run: {unread['Pod']}"
+    has_moves = any(
+        effect.code is EffectCode.ADDRESS_MOVED and effect.now.layer2 for effect in effects
+    )
+    if has_moves and "ServiceL2Status" in unread:
+        yield f"which node has each address now: {unread['ServiceL2Status']}"
     if names := comparison.announcers.unseen_interfaces():
         yield f"whether nodes have {name_some(sorted(names))} without an IP address (assumed not)"
     if len(comparison.assignments.chosen) > 1:

@@ -74,7 +74,8 @@ class Bfd:
         """
         by_name = {profile.name: profile for profile in profiles}
         shared: dict[tuple[str, str], BfdPath] = {}
-        self._paths, self._sessions = {}, {}
+        self._paths = {}
+        self._sessions = {}
         for router in sorted(routers, key=lambda router: router.peer.name):
             profile = by_name.get(router.peer.bfd_profile)
             if profile is not None and router.address is not None:
@@ -103,7 +104,8 @@ class Bfd:
                 text = f"the BFD process failed: {error}"
                 if text != self._process_error:
                     get_logger().error("the BFD process failed", error=str(error))
-                self._process_error, self._reports = text, {}
+                self._process_error = text
+                self._reports = {}
                 self._has_reported.set()
                 self._update_faults()
                 await asyncio.sleep(RESTART_S)
@@ -114,7 +116,8 @@ class Bfd:
         The wait for the BFD child process to send it has no timeout, so the caller must set one.
         Routers then get `ADMIN_DOWN_S` to confirm it.
         """
-        self._sessions, self._paths = {}, {}
+        self._sessions = {}
+        self._paths = {}
         self._order()
         while any(report.status.state != "AdminDown" for report in self._reports.values()):
             await self._next_reports()
@@ -163,7 +166,8 @@ class Bfd:
         return self._reports[path].status if path in self._reports else BfdStatus()
 
     def _on_reports(self, reports: list[BfdReport]) -> None:
-        had, self._had_frr_k8s = self._had_frr_k8s, self._has_frr_k8s()
+        had = self._had_frr_k8s
+        self._had_frr_k8s = self._has_frr_k8s()
         if had and not self._had_frr_k8s:
             self.on_frr_removed()
         for report in reports:
@@ -225,16 +229,19 @@ def _has_failed(report: BfdReport, router: Router) -> bool:
     Some routers silently stop BFD when a BGP session ends. The resulting BFD time-out must not
     reset the next BGP session.
     """
-    record, after = router.record, report.failed_after
+    record = router.record
+    after = report.failed_after
     return record.session is not None and after is not None and after > record.since
 
 
 def _log_change(report: BfdReport) -> None:
-    status, log = report.status, get_logger(peer=report.path.address)
+    status = report.status
+    log = get_logger(peer=report.path.address)
     if status.is_up:
         log.info("BFD session up")
     elif "AdminDown" in (status.state, status.remote_state):
         log.info("BFD session shut down", state=status.state, remoteState=status.remote_state)
     else:
-        cause, remote = status.diagnostic.text, status.remote_diagnostic.text
+        cause = status.diagnostic.text
+        remote = status.remote_diagnostic.text
         log.warning("BFD session down", diagnostic=cause, remoteDiagnostic=remote)

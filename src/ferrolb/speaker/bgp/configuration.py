@@ -73,7 +73,8 @@ class BgpConfiguration:
         self, objects: ConfigurationObjects, pools: PoolConfig, before: AcceptedBgp
     ) -> tuple[ConfigError, ...]:
         """Load and apply BGPPeers, BGPAdvertisements and related objects; return the errors."""
-        self._labels, self.accepted = self._node_labels(), before
+        self._labels = self._node_labels()
+        self.accepted = before
         config = replace(objects, peers=self._known_peers(objects.peers)).load_bgp(
             self.accepted,
             pools=pools,
@@ -84,7 +85,8 @@ class BgpConfiguration:
             names_secrets=self._options.names_secrets,
         )
         self.accepted = config.accepted
-        self._peers, self.node_labels = config.peers, config.node_labels
+        self._peers = config.peers
+        self.node_labels = config.node_labels
         if not self._options.is_frr_k8s:
             existing = {text_at(peer, "metadata", "name") for peer in objects.peers}
             config = self._held.complete(config, existing, now=self._now())
@@ -100,7 +102,8 @@ class BgpConfiguration:
         whose sessions lack the configured graceful restart.
         """
         before = self._bfd_faults, self._without_restart
-        self._bfd_faults, self._without_restart = bfd, without_restart
+        self._bfd_faults = bfd
+        self._without_restart = without_restart
         return (bfd, without_restart) != before
 
     def is_outdated(self) -> bool:
@@ -150,7 +153,8 @@ class BgpConfiguration:
 
     def _secrets(self) -> list[Json] | None:
         """Return the Secrets with BGP passwords; None if reading them is left to frr-k8s."""
-        options, secrets = self._options, self._watches.secrets
+        options = self._options
+        secrets = self._watches.secrets
         if not options.reads_passwords or (options.names_secrets and secrets.is_absent):
             return None
         return contents(secrets)

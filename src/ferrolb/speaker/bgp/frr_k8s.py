@@ -259,7 +259,8 @@ class FrrK8s:
 
     def _report(self, refusal: str, form: FrrForm | None) -> None:
         if (refusal, form) != (self.refusal, self.form):
-            self.refusal, self.form = refusal, form
+            self.refusal = refusal
+            self.form = form
             self._reported()
 
     def _is_true(self, found: RawObject | None, spec: JsonObject, *, is_needed: bool) -> bool:

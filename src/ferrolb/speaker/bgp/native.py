@@ -143,7 +143,8 @@ class NativeBgp:
 
     def obstacle(self, peer: BgpPeer, route: Route) -> Obstacle | None:
         """Return why a route cannot be sent to this peer; None if its session can carry it."""
-        router, version = self._routers.get(peer.name), route.prefix.version
+        router = self._routers.get(peer.name)
+        version = route.prefix.version
         if router is not None and version not in router.versions:
             need = (
                 "extended next hops for IPv4"
@@ -241,7 +242,8 @@ class NativeBgp:
 
     async def _listen(self) -> None:
         """Accept BGP connections from routers; keep retrying if the port cannot be bound."""
-        log, said = get_logger(port=self._listen_port), ""
+        log = get_logger(port=self._listen_port)
+        said = ""
         while True:
             try:
                 self._listener = BgpListener(self._listen_port, find=self._session_with)

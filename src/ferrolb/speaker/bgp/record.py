@@ -80,7 +80,9 @@ class SessionRecord:
 
     def up(self, session: Session, *, now: float) -> None:
         """Record that a session has been established."""
-        self.since, self.session, self._said = now, session, None
+        self.since = now
+        self.session = session
+        self._said = None
         self._logged.clear()
 
     def changed(self, session: Session) -> None:
@@ -96,12 +98,15 @@ class SessionRecord:
             # its words stay, but they do not explain why it can no longer be reached
             is_gone = cause.kind is SessionFailure.NOT_REACHED
             cause = self._said._replace(kind=cause.kind) if is_gone else self._said
-        self.cause, self.error, self.error_at = cause, error, now
+        self.cause = cause
+        self.error = error
+        self.error_at = now
 
     def down(self, *, now: float) -> None:
         """Record that the BGP session is down; call `failed` first to record the cause."""
         if self.session is not None:
-            self.since, self.session = now, None
+            self.since = now
+            self.session = None
             self._losses.append((now, self.cause.text if self.cause else ""))
 
     def flapping(self, *, now: float) -> Flapping | None:
@@ -112,7 +117,8 @@ class SessionRecord:
         """
         if len(self._losses) < FLAPS:
             return None
-        (first, _), (last, cause) = self._losses[0], self._losses[-1]
+        (first, _) = self._losses[0]
+        (last, cause) = self._losses[-1]
         is_going_on = last - first <= FLAPS_WITHIN_S and now - last < max(last - first, STEADY_S)
         return Flapping(first, cause) if is_going_on else None
 
@@ -167,7 +173,8 @@ def has_reason(failure: Failure) -> bool:
 
 def describe_failure(failure: Failure, *, asn: int, password_flaw: str = "") -> FailureCause:
     """Classify and describe a BGP session's failure; `asn` is our AS as sent to the router."""
-    kind, router_asn = SessionFailure.OTHER, 0
+    kind = SessionFailure.OTHER
+    router_asn = 0
     match failure:
         case Unanswered(is_connected=False):
             kind = SessionFailure.NOT_REACHED
@@ -176,7 +183,8 @@ def describe_failure(failure: Failure, *, asn: int, password_flaw: str = "") -> 
         case SessionEnded(received=Notification() as received) if _is_about_as(received):
             kind = SessionFailure.WRONG_OWN_AS
         case SessionEnded(received=None, sent=Notification() as sent) if _is_about_as(sent):
-            kind, router_asn = SessionFailure.WRONG_PEER_AS, failure.peer_asn
+            kind = SessionFailure.WRONG_PEER_AS
+            router_asn = failure.peer_asn
         case SessionEnded() if _is_about_id(failure.received or failure.sent):
             kind = SessionFailure.BAD_ROUTER_ID
         case Unanswered() | SessionEnded(received=Notification()):

@@ -96,7 +96,8 @@ class RouteReports:
             self._status_changed(key)
         if before.addresses == now.addresses:
             return
-        old, new = set(before.addresses), set(now.addresses)
+        old = set(before.addresses)
+        new = set(now.addresses)
         if old - new:
             log_withdrawn(key, before.addresses, reason, protocol=PROTOCOL)
         for ip in old - new:

@@ -168,7 +168,8 @@ class Router:
         if self.record.session is not None:
             self._host.record(self.peer.name, "closed", f"BGPPeer {peer.name} continues it")
             self._host.record(peer.name, "up", "")
-        self.peer, self._routes = peer, routes
+        self.peer = peer
+        self._routes = routes
         self._log = get_logger(peer=self.name, name=peer.name)
         self._host.changed()
 
@@ -222,7 +223,8 @@ class Router:
 
     def follow_addresses(self) -> None:
         """Update router ID and next hops; reset the session if its local address was replaced."""
-        addresses, session = self._host.addresses, self._session
+        addresses = self._host.addresses
+        session = self._session
         session.peer.set_node_id(addresses.identifier())
         session.update_next_hops()
         if self.address is None or self.peer.source_address is not None:

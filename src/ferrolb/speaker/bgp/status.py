@@ -50,7 +50,9 @@ def _line(value: JsonObject) -> bytes:
 
 
 def _peer(router: Router, started: datetime) -> JsonObject:
-    peer, record, machine = router.peer, router.record, router.machine
+    peer = router.peer
+    record = router.record
+    machine = router.machine
     found: JsonObject = {
         "name": peer.name,
         "address": _address(router),

@@ -62,7 +62,8 @@ class Discovery:
 
         FRR on such a subnet sends router advertisements, but accepts only the IPv4 connection.
         """
-        interface, six = self._interfaces.get(name), self.address(name)
+        interface = self._interfaces.get(name)
+        six = self.address(name)
         if interface is None or not interface.has_carrier:
             return ()
         if six is None and name in self._waiting and not self._is_connected(name):
@@ -78,7 +79,8 @@ class Discovery:
         self, interfaces: Mapping[str, KernelInterface | None], group: asyncio.TaskGroup
     ) -> None:
         """Search for BGP routers on exactly these interfaces; a missing one maps to None."""
-        before, self._interfaces = self._interfaces, interfaces
+        before = self._interfaces
+        self._interfaces = interfaces
         for name in list(self._tasks):
             if _identity(interfaces.get(name)) != _identity(before[name]):
                 self._tasks.pop(name).cancel()

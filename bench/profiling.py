@@ -34,7 +34,7 @@ whatever the kernel says about the thread."""
 _PROCESSES: Final = re.compile(r'(?:process \d+:"(?P<command>.*?)";)+')
 """py-spy begins a stack with the process's ancestors, and then the process itself."""
 
-_PROGRAM: Final = re.compile(r"(?:ferrolb |/)(controller|speaker|vip)(?: |$)|\.net\.(bfd)")
+_PROGRAM: Final = re.compile(r"(?:ferrolb |/)(controller|speaker|vip)(?: |$)|\.platform\.(bfd)")
 
 
 def by_program(lines: Iterable[str]) -> dict[str, Counter[str]]:

@@ -69,7 +69,7 @@ class Scene:
         wait_until("packets arrive", lambda: all(map(int.__ne__, received(), before)))
 
     def bfd_pids(self):
-        found = self.world.run("sh", "-c", "grep -l 'net[.]bfd' /proc/[0-9]*/cmdline; true")
+        found = self.world.run("sh", "-c", "grep -l 'platform[.]bfd' /proc/[0-9]*/cmdline; true")
         return [path.split("/")[2] for path in found.split()]
 
     def signal_bfd(self, name):

@@ -20,6 +20,7 @@ from tests.peers.gossip import (
     new_segment,
     wait_for_members,
 )
+from tests.support.cluster import wait_until
 from tests.support.repetitions import variants
 
 ENCRYPTED = "-secret=AAECAwQFBgcICQoLDA0ODw"
@@ -190,6 +191,8 @@ def test_probes_find_a_way_round(memberlist: Path, tmp_path: Path) -> None:
         for segment, only in zip(segments, ("", "", "ip protocol udp"), strict=True):
             segment.part([1], [2], only=only)
 
+        for segment in segments:  # the order of probes is random
+            wait_until("both have tried", segment.has_dropped_both_ways)
         time.sleep(PROBED_S)
 
         for segment, peers in zip(segments, clusters, strict=True):

@@ -60,9 +60,7 @@ router bgp 64512
   neighbor p2p activate
   neighbor uplink activate
  exit-address-family
-""" + "".join(
-    f" neighbor {ip} peer-group NODES\n neighbor {ip} bfd profile patient\n" for ip in NODES
-)
+""" + "".join(f" neighbor {ip} peer-group NODES\n" for ip in NODES)
 
 BIRD = f"""
 router id 10.99.0.2;
@@ -134,6 +132,11 @@ class Network(RoutedCluster):
 
     def connect(self, **spec: Any) -> None:
         """Give each node one session for each address family."""
+        if self.is_frr:  # FRR 10.3 accepts no session while the BFD that it expects is down
+            line = (
+                "neighbor {} bfd profile patient" if "bfdProfile" in spec else "no neighbor {} bfd"
+            )
+            self.configure_router(*map(line.format, NODES))
         spec |= {"myASN": 64513, "peerASN": 64512, "connectTime": "1s"}
         self.apply(peer_object("four", ROUTER, **spec), peer_object("six", "fd00:99::2", **spec))
         self.wait_both_led("n1", "n2")

@@ -264,7 +264,7 @@ def test_router_without_bfd_and_graceful_restart(scene):
         states = scene.cluster.get("configurationstates", "-n=metallb-system")["items"]
         return text in str(events) and text in str(states)
 
-    scene.cluster.configure_router("bgp graceful-restart-disable")
+    scene.cluster.offer_graceful_restart(is_offered=False)
     try:
         scene.over_bgp(enableGracefulRestart=True)
         scene.paste_remedy("does not offer graceful restart")
@@ -275,7 +275,7 @@ def test_router_without_bfd_and_graceful_restart(scene):
             wait_until(f"an event and a condition say: {text}", partial(reported, text))
         assert re.search(r"graceful_restart_refused\S+ 1", scene.cluster.metrics("n1"))
     finally:
-        scene.cluster.configure_router("no bgp graceful-restart-disable")
+        scene.cluster.offer_graceful_restart(is_offered=True)
 
 
 @needs_router

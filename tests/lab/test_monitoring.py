@@ -153,7 +153,7 @@ def add_router(cluster: RoutedCluster, server: Prometheus) -> None:
     if not HAS_ROUTER:
         return
     cluster.start_router()
-    cluster.configure_router("bgp graceful-restart-disable")
+    cluster.offer_graceful_restart(is_offered=False)
     asked = {"bfdProfile": "fast", "enableGracefulRestart": True}
     cluster.apply(bfd_object(), peer_object(address=ROUTER, myASN=64513, peerASN=64512, **asked))
     for alert in OF_SESSIONS:

@@ -180,10 +180,13 @@ class Segment:
         ]
         self.world.run("nft", "-f", "-", stdin=_FILTER.format(rules="\n".join(rules)))
 
+    def has_dropped_both_ways(self) -> bool:
+        """Return whether each side of `part` has tried to reach the other."""
+        return "counter packets 0" not in self.world.run("nft", "list", "table", "bridge", "parted")
+
     def heal(self) -> None:
         """Let everything pass again; fails if nothing has been stopped meanwhile."""
-        counted = self.world.run("nft", "list", "table", "bridge", "parted")
-        assert "counter packets 0" not in counted, counted
+        assert self.has_dropped_both_ways()
         self.world.run("nft", "delete", "table", "bridge", "parted")
 
 

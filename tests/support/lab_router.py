@@ -60,6 +60,13 @@ class RoutedCluster(LabCluster):
         commands = ("configure terminal", "router bgp 64512", *lines)
         self.on_router("vtysh", *(word for command in commands for word in ("-c", command)))
 
+    def offer_graceful_restart(self, *, is_offered: bool) -> None:
+        """FRR 10 ignores the router's setting for dynamic neighbours, so set their group's too."""
+        no = "no " if is_offered else ""
+        self.configure_router(
+            *(f"{no}{scope} graceful-restart-disable" for scope in ("bgp", "neighbor NODES"))
+        )
+
     def wait_router_knows(self, interface: str) -> None:
         """Wait for FRR to see a new interface, which must have no address until then.
 

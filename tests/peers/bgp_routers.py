@@ -106,7 +106,7 @@ class Frr(Router):
         config.write_text("\n".join([*lines, ""]), encoding="utf-8")
         (self._folder / "vtysh.conf").write_text("no service integrated-vtysh-config\n")
         # Without zebra, FRR 10 knows no IPv6 address of its own, and refuses IPv6 on IPv4 sessions.
-        newer = {"--v6-with-v4-nexthops"} & set(self._run("/usr/lib/frr/bgpd", "--help").split())
+        newer = ["-x"] if "--v6-with-v4" in self._run("/usr/lib/frr/bgpd", "--help") else []
         self._launch(
             "/usr/lib/frr/bgpd", "--no_zebra", "--no_kernel", "--skip_runas", "-P", "0", *newer,
             "-f", str(config), "-i", str(self._folder / "pid"), "--vty_socket", str(self._folder),

@@ -362,8 +362,8 @@ def test_auth_questions(kubectl):
 def test_delete_one_many_and_none(kubectl, web):
     kubectl("create", "configmap", "c", "-n", web)
     kubectl("label", "cm", "c", "-n", web, "a=b")
-    assert kubectl("delete", "svc", "web", "-n", web) == 'service "web" deleted\n'
-    assert kubectl("delete", "cm", "-n", web, "-l", "a=b") == 'configmap "c" deleted\n'
+    assert kubectl("delete", "svc", "web", "-n", web, "-oname") == "service/web\n"
+    assert kubectl("delete", "cm", "-n", web, "-l", "a=b", "-oname") == "configmap/c\n"
     assert "NotFound" in kubectl.fails("delete", "svc", "web", "-n", web)
     assert kubectl("delete", "svc", "web", "-n", web, "--ignore-not-found") == ""
 

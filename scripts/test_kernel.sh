@@ -13,7 +13,7 @@ if [ "${FERROLB_GUEST:-}" ]; then # this is the guest's first process
   mount -t sysfs sys /sys
   mount -t tmpfs tmpfs /run
   mkdir /run/bin /run/logs
-  mount -t hostfs none /run/logs -o "$guest/logs"
+  LIBMOUNT_FORCE_MOUNT2=always mount -t hostfs none /run/logs -o "$guest/logs" # the newer mount API takes no bare path
   printf '#!/bin/sh\nLD_LIBRARY_PATH=%q exec %q -d %q "$@"\n' "$LD_LIBRARY_PATH" "$tools/sbin/modprobe" "$guest/root" >/run/bin/modprobe
   chmod +x /run/bin/modprobe
   echo /run/bin/modprobe >/proc/sys/kernel/modprobe

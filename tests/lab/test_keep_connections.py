@@ -30,12 +30,13 @@ COUNTERS = """
 table inet test
 delete table inet test
 table inet test { chain arriving { type filter hook prerouting priority -150
-  tcp sport 1000-1099 counter
+  tcp sport 1000-1023 counter
   icmp mtu 1400 ct state related counter
   icmpv6 mtu 1400 ct state related counter
 }
 }
 """
+"""The strays' ports are below 1024: a masqueraded connection can get any higher one."""
 
 SPEAKER = """
 test -e "$0/powerless-$METALLB_NODE_NAME" && set -- setpriv --bounding-set=-net_admin "$@"

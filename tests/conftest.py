@@ -55,6 +55,16 @@ def _usual_logging() -> Iterator[None]:
     structlog.reset_defaults()
 
 
+@pytest.fixture
+def only_errors_logged():
+    """Collect the errors that programs log, and drop all other lines."""
+    before = structlog.get_config()
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger("error"))
+    with structlog.testing.capture_logs() as errors:
+        yield errors
+    structlog.configure(**before)
+
+
 @pytest.fixture(scope="session")
 def devserver(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DevServer]:
     """One dev API server for all tests; each makes namespaces of its own."""

@@ -10,7 +10,6 @@ from tests.fakes.virtual_time import run_virtual
 from tests.property.test_plan import (
     RuleAuthor,
     ask,
-    only_errors_logged,  # noqa: F401 - a fixture
     settle,
 )
 from tests.support.cluster import advertisement, pool, service

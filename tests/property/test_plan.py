@@ -6,7 +6,6 @@ from datetime import UTC, datetime
 from random import Random
 
 import pytest
-import structlog
 from tests.fakes.memory_api import merge
 from tests.fakes.memory_network import replace_sockets
 from tests.fakes.virtual_time import run_virtual
@@ -343,15 +342,6 @@ async def compare(seed, counts, kind=Author):
             count(counts, changes)
         for task in cluster.tasks.values():
             task.cancel()
-
-
-@pytest.fixture
-def only_errors_logged():
-    before = structlog.get_config()
-    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger("error"))
-    with structlog.testing.capture_logs() as errors:
-        yield errors
-    structlog.configure(**before)
 
 
 @pytest.mark.rule("PLAN-1")

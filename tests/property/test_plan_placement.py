@@ -10,7 +10,6 @@ from tests.property.test_plan import (
     RuleAuthor,
     ask,
     carry_out,
-    only_errors_logged,  # noqa: F401 - a fixture
     recover,
     settle,
 )

@@ -6,7 +6,6 @@ from contextlib import asynccontextmanager
 import pytest
 from tests.fakes.memory_segment import replace_sockets_with_segment
 from tests.fakes.virtual_time import run_virtual
-from tests.property.test_plan import only_errors_logged  # noqa: F401 - a fixture
 from tests.support.cluster import advertisement, node, pool, service
 from tests.support.memory_cluster import MemoryCluster, network_down
 from tests.support.observing import endpoints
@@ -25,7 +24,7 @@ NOT_READY = {"type": "Ready", "status": "False"}
 
 
 @pytest.fixture(autouse=True)
-def _in_memory(monkeypatch, only_errors_logged):  # noqa: F811
+def _in_memory(monkeypatch, only_errors_logged):
     replace_sockets_with_segment(monkeypatch)
 
 

@@ -135,7 +135,10 @@ def announcers(migration: Migration) -> Iterator[Finding]:
     changes: defaultdict[tuple[Entry, str], list[ServiceKey]] = defaultdict(list)
     for service in _served(migration):
         owner = before.layer2(service)[0].verdict().leader
-        if owner and (change := _change(after.layer2(service)[0], owner)):
+        if owner is None:
+            continue
+        change = _change(after.layer2(service)[0], owner)
+        if change is not None:
             changes[change].append(service.key)
     namespace = migration.snapshot.installation.namespace
     edit = command("kubectl", "edit", "-n", namespace, "l2advertisements")

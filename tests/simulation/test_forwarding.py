@@ -199,7 +199,9 @@ def test_a_speaker_at_rest_sends_one_query_a_second(seed):
     world, _, _ = settled(seed, 12, pods=3)
     world.add("n1", count=50, version=6)
     world.add("n2", count=5, refused=set(world.nodes))
-    world.run(3)  # new lanes get a burst
+    world.queries.clear()
+    world.run(3)
+    assert max(world.queries.values()) <= 40, "new lanes get one short burst"
     world.queries.clear()
     world.run(100)
     assert max(world.queries.values()) == 100

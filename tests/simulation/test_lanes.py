@@ -188,6 +188,17 @@ class TestABrokenNode:
         assert "n1" not in map(world.owners.get, remote)
         assert world.ever_named == {"n1"}
 
+    @pytest.mark.parametrize("nodes", [3, 4, 5])
+    def test_is_left_in_time_two_seconds_after_services_have_added_lanes(self, seed, nodes):
+        world, _, owner = settled(seed, nodes)
+        for version in (4, 6):
+            for home in world.nodes:
+                world.add(home, version=version, count=2)
+        world.run(2)
+        owner.faults.add("no-rules")
+        world.run(8)
+        assert owner.name not in world.owners.values()
+
     def test_is_found_after_the_sampled_services_have_failed_everywhere(self, seed):
         world = World(3, seed=seed)
         sampled = [world.add("n2") for _ in range(3)]

@@ -1,7 +1,8 @@
-"""The README's commands, typed in a fresh Debian 13. `make test-all` is left to CI."""
+"""The README's commands, typed in a fresh Debian 13."""
 
 import re
 import shutil
+import subprocess
 from contextlib import ExitStack
 from functools import partial
 
@@ -39,6 +40,15 @@ def test_make_test_passes_with_its_lab(workstation):
     output = workstation.type(readme("make test"))
     assert installed(output) == FOR_A_LAB
     assert "left out" not in output
+
+
+def test_make_test_all_leaves_nothing_out(workstation):
+    """It tests the last commit: the tests of older speakers need the history."""
+    shutil.rmtree(workstation.clone)
+    subprocess.run(["git", "clone", "--quiet", REPOSITORY, workstation.clone], check=True)
+    shutil.copytree(FOLDER, workstation.clone / "build/manifests")
+    workstation.add_go()
+    assert "== left out" not in workstation.type(readme("make test-all"))
 
 
 def test_the_command_installs_beside_an_externally_managed_python(workstation):

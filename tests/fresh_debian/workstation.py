@@ -13,7 +13,9 @@ _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"
 
 _CLONE = "root/ferrolb"
 _AUTHORITIES = "/etc/host-authorities.pem"
-_PROXIES = ("http_proxy", "https_proxy", "no_proxy")
+_PROXIES = ("http_proxy", "https_proxy", "no_proxy", "GOPROXY")
+_TRUST = ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE")
+"""Go reads the first, and micromamba the second."""
 
 _ENTER = """
 set -e
@@ -65,19 +67,31 @@ class Workstation:
     def clone(self) -> Path:
         return self.root / _CLONE
 
+    def add_go(self) -> None:
+        """Add this machine's Go, since Debian's is too old, and its micromamba if it has one."""
+        go = subprocess.check_output(["go", "env", "GOROOT"], text=True).strip()
+        shutil.copytree(go, self.root / "usr/local/go")
+        (self.root / "usr/local/bin/go").symlink_to("../go/bin/go")
+        if micromamba := shutil.which("micromamba"):
+            shutil.copy(micromamba, self.root / "usr/local/bin")
+
     def type(self, command: str) -> str:
         """Run a command as root in the clone, and return all its output. It must succeed."""
         proxies = {name: os.environ[name] for name in _PROXIES if name in os.environ}
+        trust = dict.fromkeys(_TRUST, _AUTHORITIES)
         unshare = ["unshare", "--mount", "--pid", "--fork", "--kill-child"]
-        done = subprocess.run(
+        sys.stdout.write(f"$ {command}\n")
+        lines = []
+        with subprocess.Popen(
             [*unshare, "bash", "-c", _ENTER, self.root, _CLONE, command],
-            env={"PATH": _PATH, "HOME": "/root", "LANG": "C.UTF-8", **proxies},
+            env={"PATH": _PATH, "HOME": "/root", "LANG": "C.UTF-8", **proxies, **trust},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
-            check=False,
-        )
-        sys.stdout.write(f"$ {command}\n{done.stdout}")
-        assert done.returncode == 0, command
-        return done.stdout
+        ) as shell:
+            for line in shell.stdout:
+                sys.stdout.write(line)
+                lines.append(line)
+        assert shell.returncode == 0, command
+        return "".join(lines)

@@ -43,8 +43,11 @@ NODES = can-run-nodes envtest-build manifests $(IMAGE)
 
 # The parts of test-all, each with what it needs (scripts/run_parts.py).
 # Those that need Kubernetes come last, and wait for what is left of its build.
-PARTS := manifests lab-programs:go +kubernetes-programs:go,nodes test test-simulation test-lab:go,lab test-tools \
-  test-ui:browser test-kernel-short:guest envtest:go test-nodes:go,nodes test-kubernetes:go,nodes test-kubeadm:go,nodes
+# The simulations have a virtual clock, so they can live on the CPU time that the labs leave.
+PARTS := manifests lab-programs:go +kubernetes-programs:go,nodes test +test-simulation test-lab:go,lab test-tools \
+  test-ui:browser test-kernel-short:guest envtest:go test-nodes:go,nodes test-kubeadm:go,nodes
+# conda-forge has the oldest version ready-made. To compile the pinned one would add a quarter of an hour.
+KUBERNETES_OF_PARTS = $(if $(FERROLB_KUBERNETES)$(FERROLB_ENVTEST_DIR),,$(if $(call has,micromamba),$(call with_kubernetes,$(OLDEST))))
 
 HELP := awk -f scripts/help.awk
 SUITES := $(shell sed -nE '/@ Long suites$$/,$$s/^test-([a-z0-9-]+):.*/\1/p' Makefile)
@@ -103,7 +106,7 @@ test: lab-packages kubectl check ## Run the checks, the quick tests and one lab;
 	@$(if $(ARGS),,$(IN_VENV) $(BIN)/pytest -q -rs tests/smoke)
 
 test-all: setup ## Run all of CI that this machine can, and list what it cannot
-	@$(BIN)/python scripts/run_parts.py $(PARTS)
+	@$(KUBERNETES_OF_PARTS) $(BIN)/python scripts/run_parts.py $(PARTS)
 
 test-long: $(addprefix test-,$(filter $(SUITES),$(SUITE))) ## Run a suite that CI leaves out: SUITE=upgrades; lists them without
 	@$(if $(SUITE),,$(HELP) -v suites=1 Makefile)
@@ -114,7 +117,7 @@ test-simulation: kubectl ### simulated clusters and property tests, all in memor
 
 test-lab: setup manifests ### our programs as processes, in labs and beside routers, memberlist and Helm (needs Go)
 	$(BIN)/python -m tests.peers.build
-	@$(call run_tests,$(LABS))
+	@EXTRA_WORKERS=1 $(call run_tests,$(LABS))
 
 test-tools: setup ### the tests of dev server, lab, demo, image build, benchmarks and scripts
 	@$(call run_tests,$(TOOLS))
@@ -133,10 +136,6 @@ envtest: setup manifests ### the same tests on a real API server, traffic and ro
 test-nodes: $(NODES) ### FerroLB as Pods on real nodes, with traffic (as root)
 	@$(IN_VENV) FERROLB_TEST_NODES=1 FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs --durations=5 tests/nodes $(ARGS)
 
-test-kubernetes: $(NODES) ### Kubernetes' own tests of LoadBalancer Services (as root)
-	scripts/build_nodes.sh agnhost network.test
-	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_kubernetes.py $(ARGS)
-
 test-kubeadm: $(NODES) ### kubeadm makes a cluster as the manual says, and the node with the API's address reboots (as root)
 	scripts/build_nodes.sh kubeadm
 	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qsx -rsf tests/kubeadm/test_short.py $(ARGS)
@@ -144,7 +143,7 @@ test-kubeadm: $(NODES) ### kubeadm makes a cluster as the manual says, and the n
 test-programs: lab-programs kubernetes-programs ### build or fetch every program of others that test-all needs, once (needs Go)
 
 kubernetes-programs: envtest-build
-	scripts/build_nodes.sh agnhost network.test kubeadm
+	scripts/build_nodes.sh kubeadm
 
 lab-programs: setup
 	$(BIN)/python -m tests.peers.build
@@ -297,6 +296,12 @@ test-kubeadm-long: can-run-nodes $(IMAGE) ## kubeadm's cluster through upgrades,
 	done
 	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(call with_kubernetes,$(BEFORE_OLDEST)) \
 	  FERROLB_UPGRADE_DIR=$(call programs_of,$(OLDEST)) $(BIN)/pytest -vs -rsf --durations=0 tests/kubeadm/test_long.py $(ARGS)
+
+test-kubernetes: $(NODES) ## Kubernetes' own tests of LoadBalancer Services (as root, needs Go)
+	scripts/build_nodes.sh agnhost network.test
+	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_kubernetes.py $(ARGS)
+
+test-newest: envtest test-nodes test-kubernetes test-kubeadm ## envtest, test-nodes, test-kubernetes and test-kubeadm on Kubernetes 1.37 (as root, needs Go)
 
 test-observer: has-metallb $(NODES) ## the observers beside MetalLB from FERROLB_METALLB_DIR (as root); MINUTES=60 SEED=1 BGP=native
 	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(MINUTES) \

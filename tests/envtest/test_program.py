@@ -103,6 +103,7 @@ def test_nothing_outlives_a_start_that_is_broken_off(tmp_path, moment_s, number)
         assert program.wait_gone() < GONE_S
 
 
+@pytest.mark.long
 def test_data_keeps_objects_and_kubeconfig_over_a_kill_and_an_end(tmp_path):
     data = tmp_path / "data"
     arguments = ("--data", str(data), "--name", "192.0.2.7")
@@ -228,6 +229,7 @@ def test_broken_binary_shows_what_it_said(tmp_path, ready_binaries, name):
         program.wait_gone()
 
 
+@pytest.mark.long
 def test_damaged_data_shows_what_the_store_said(tmp_path):
     data = tmp_path / "data"
     with running(tmp_path, "--data", str(data)) as program:

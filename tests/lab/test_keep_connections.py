@@ -202,7 +202,7 @@ def cluster(tmp_path_factory):
         up.add_service("local", LOCAL, externalTrafficPolicy="Local")
         up.apply(advertisement("main", ipAddressPools=["shared", "local"]))
         up.wait_members()
-        # Linux drops an entry that is unused for a minute, and an announcement does not add it again.
+        # Linux drops an entry that is unused for a minute, and no announcement adds it again.
         for family in ("ipv4", "ipv6"):
             up.on("client", "sysctl", f"net.{family}.neigh.eth0.gc_stale_time=3600")
         for ip in IPS:

@@ -16,9 +16,6 @@ from ferrolb.platform.pki import make_authority, make_server_pair
 OPERATOR = "install-operator-kubernetes.yaml"
 """What the operator's own installation brings: definitions, roles, and the webhooks' Deployment."""
 
-OFTEN = ("metallb-v0.16.1-native.yaml", "operator/native.yaml")
-"""The newest and the operator's: those that every run tries."""
-
 EXTERNAL = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "frr-k8s-system"}}
 """Where the operator expects an frr-k8s that it does not install."""
 

@@ -1,6 +1,6 @@
 """MetalLB's manifests, and its operator, run with our images, and traffic gets through.
 
-`make test-nodes` tries two manifests, `make test-manifests` all; `ARGS='-k 0.16.1-frr'` chooses.
+`make test-manifests` tries them all; `ARGS='-k 0.16.1-frr'` chooses. CI has `test_swap.py`.
 """
 
 import importlib.resources
@@ -21,19 +21,21 @@ from tests.support.cluster import service, wait_until
 from tests.support.frr_k8s_cluster import left_by_metallb
 from tests.support.lab_cluster import LabCluster
 from tests.support.metallb_published import MISSING
+from tests.support.repetitions import IS_LONG
 from tests.support.routing import bgp_ad, peer_object
 from tests.support.scraping import scraper
 
 from ferrolb.sandbox.demo import routers
 from ferrolb.sandbox.demo.steps import STEPS
 
-pytestmark = pytest.mark.alone
+pytestmark = [
+    pytest.mark.alone,
+    pytest.mark.skipif(not IS_LONG, reason="left to `make test-manifests`"),
+]
 
 SYSTEM = "-n=metallb-system"
 PAGE = ROOT / "docs" / "migrating.md"
-LONG = os.environ.get("FERROLB_TEST_PROFILE") == "long"
-NAMES = [name for name in manifests.listed() if LONG or name in manifests.OFTEN]
-only_long = pytest.mark.skipif(not LONG, reason="left to `make test-manifests`")
+NAMES = manifests.listed()
 
 OPERATOR = os.environ.get("FERROLB_OPERATOR_IMAGE", "")
 """An archive of its image, as `docker save quay.io/metallb/metallb-operator:main` writes it."""
@@ -183,7 +185,6 @@ def test_services_of_the_chapter_get_their_addresses_and_traffic(installed, name
         assert not installed.get("events", SYSTEM, "--field-selector=reason=MissingRight")["items"]
 
 
-@only_long
 @pytest.mark.parametrize("name", ["metallb-v0.16.1-frr-k8s.yaml"])
 def test_what_was_configured_for_bgp_is_left_to_frr_k8s(installed, name):
     # MetalLB's speakers wrote it while frr-k8s, which is not here, answered these webhooks
@@ -199,7 +200,6 @@ def test_what_was_configured_for_bgp_is_left_to_frr_k8s(installed, name):
     wait_until("the condition says who speaks BGP", lambda: "frr-k8s speaks BGP" in said())
 
 
-@only_long
 @pytest.mark.skipif(not OPERATOR, reason="FERROLB_OPERATOR_IMAGE names no image of the operator")
 def test_metallbs_operator_installs_our_programs_as_the_manual_says(operator, frr):
     section = PAGE.read_text(encoding="utf-8").partition(

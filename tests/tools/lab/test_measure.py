@@ -194,6 +194,7 @@ def test_measurement_without_faults_has_a_clean_verdict():
 
 
 @pytest.mark.rule("L1")
+@pytest.mark.long
 def test_a_second_answerer_fails_a_measurement():
     with measuring("drain", "--nodes=2", "--samples=1", "--output=json") as (process, lab):
         wait_for_fault(lab, "stop")

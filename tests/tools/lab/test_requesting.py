@@ -7,6 +7,7 @@ import threading
 import time
 from pathlib import Path
 
+import pytest
 from tests.support.lab_cluster import LabCluster
 
 from ferrolb.sandbox.lab import Lab, LabOptions, Stage
@@ -54,6 +55,7 @@ def requests_while_the_pods_pause(folder):
     return requests
 
 
+@pytest.mark.long
 def test_a_pause_of_the_pods_makes_requests_late_and_loses_none(tmp_path_factory):
     requests = requests_while_the_pods_pause(tmp_path_factory.mktemp("lab"))
     assert requests.lost == 0
@@ -62,6 +64,7 @@ def test_a_pause_of_the_pods_makes_requests_late_and_loses_none(tmp_path_factory
         assert requests.unread == 0
 
 
+@pytest.mark.long
 def test_what_the_pods_have_no_room_for_is_counted_apart(tmp_path_factory, monkeypatch):
     folder = tmp_path_factory.mktemp("lab")
     (folder / "sitecustomize.py").write_text(SMALL_BUFFERS)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from tests.property.test_api_responses import BODY, damaged, server  # noqa: F401
+from tests.integration.test_api_responses import BODY, damaged, server  # noqa: F401
 from tests.support.repetitions import IS_LONG
 from tests.unit.cli.test_plan_limits import MERGES
 

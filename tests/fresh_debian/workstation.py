@@ -14,8 +14,8 @@ _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"
 _CLONE = "root/ferrolb"
 _AUTHORITIES = "/etc/host-authorities.pem"
 _PROXIES = ("http_proxy", "https_proxy", "no_proxy", "GOPROXY")
-_TRUST = ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE")
-"""Go reads the first, and micromamba the second."""
+_TRUST = ("SSL_CERT_FILE", "MAMBA_SSL_VERIFY")
+"""They name the file of authorities, for Go and for micromamba."""
 
 _ENTER = """
 set -e

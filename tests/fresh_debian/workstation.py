@@ -28,8 +28,12 @@ pivot_root . mnt
 umount --lazy /mnt
 cd "/$1"
 bash -c "$2"
+exit
 """
-"""Unlike chroot, pivot_root leaves the right to make namespaces, which a lab needs."""
+"""Unlike chroot, pivot_root leaves the right to make namespaces, which a lab needs.
+
+`exit` keeps this shell as process 1. In that place, `make` would spin for ever after a SIGTERM.
+"""
 
 
 def bootstrap(root: Path, mirror: str) -> None:

@@ -12,6 +12,7 @@ import pytest
 from tests.nodes.traffic import serve_web
 from tests.support.lab_cluster import LabCluster, real_options
 
+from ferrolb.sandbox.demo.steps import STEPS
 from ferrolb.sandbox.envtest import find_binaries
 from ferrolb.sandbox.lab import KubeletKind, Lab, LabOptions
 
@@ -81,6 +82,13 @@ def wait_installed(
     """Wait until every Pod of both programs is ready and of the newest template."""
     for program in programs:
         cluster.kubectl("rollout", "status", program, "-n=metallb-system", PATIENCE)
+
+
+def forget_services(cluster: LabCluster) -> None:
+    """Delete the chapter's Services and what was said of them."""
+    names = [name for step in STEPS for name, _ in (*step.addresses, *step.refused)]
+    cluster.kubectl("delete", "--ignore-not-found", "services", *names)
+    cluster.kubectl("delete", "events", "--all")
 
 
 def restarts(cluster: LabCluster, node: str) -> int:

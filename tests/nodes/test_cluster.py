@@ -4,7 +4,7 @@ import importlib.resources
 import json
 
 import pytest
-from tests.nodes.conftest import PATIENCE, restarts, wait_installed
+from tests.nodes.conftest import PATIENCE, forget_services, restarts, wait_installed
 from tests.nodes.traffic import asked_meanwhile, unbroken
 from tests.support.cluster import wait_until
 from tests.support.lab_cluster import FAILOVER_S
@@ -15,6 +15,13 @@ pytestmark = pytest.mark.alone
 
 SYSTEM = "-n=metallb-system"
 NODES = {"n1", "n2", "n3"}
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _leaves_no_services(cluster):
+    """Later files share the cluster, and their new pools would serve the chapter's Services."""
+    yield
+    forget_services(cluster)
 
 
 def test_flat_manifest_installs_programs_that_run_without_a_complaint(cluster):

@@ -13,7 +13,16 @@ from collections.abc import Iterator
 import pytest
 import yaml
 from tests.nodes import metallb_manifests as manifests
-from tests.nodes.conftest import IMAGE, MANIFEST, PATIENCE, PROGRAMS, ROOT, TAG, wait_installed
+from tests.nodes.conftest import (
+    IMAGE,
+    MANIFEST,
+    PATIENCE,
+    PROGRAMS,
+    ROOT,
+    TAG,
+    forget_services,
+    wait_installed,
+)
 from tests.nodes.frr_image import write_frr_image
 from tests.nodes.metallb_manifests import wait_webhooks
 from tests.nodes.traffic import WEB_POOL
@@ -104,13 +113,6 @@ def load_image(cluster: LabCluster, archive: str) -> None:
     for node in ("n1", "n2", "n3"):
         done = cluster.lab.exec(node, ["ctr", "-n", "k8s.io", "images", "import", archive])
         assert done.returncode == 0, done.stderr
-
-
-def forget_services(cluster: LabCluster) -> None:
-    """Delete the chapter's Services and what was said of them, so that both are recreated."""
-    names = [name for step in STEPS for name, _ in (*step.addresses, *step.refused)]
-    cluster.kubectl("delete", "--ignore-not-found", "services", *names)
-    cluster.kubectl("delete", "events", "--all")
 
 
 def try_chapter(cluster: LabCluster) -> None:

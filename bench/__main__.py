@@ -31,8 +31,8 @@ TROUBLE: Final = "trouble"
 MetalLB v0.16.1 is measured too if FERROLB_METALLB_DIR names a folder with its programs `controller`
 and `speaker`. For the case `pods`, FERROLB_MANIFESTS names one with metallb-v0.16.1-native.yaml.
 \b
-Each step's results are kept until FerroLB's source code, Python or the machine changes, so an
-interrupted run resumes. A step that fails is reported and left out; the exit status is then 1.
+Each step's results are kept until FerroLB's source code, Python, Kubernetes or the machine changes,
+so an interrupted run resumes. A step that fails is reported and left out; the exit status is 1.
 \b
 The case `trouble` runs only if it is named, and alone. It measures what bench/trouble/results.jsonl
 lacks for the present code, and writes its table into the page. With --quick or --runs, its results

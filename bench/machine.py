@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Self
 
 from bench.programs import ROOT
+from ferrolb.sandbox.envtest import EnvtestError, find_binaries
 
 _TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 
@@ -30,6 +31,15 @@ def python() -> str:
     """Return the interpreter's version and origin: builds differ much in speed."""
     origin = "the system's" if sys.base_prefix == "/usr" else "a separately installed"
     return f"{origin} Python {platform.python_version()}"
+
+
+def kubernetes() -> str:
+    """Return the release of the kube-apiserver that labs start, such as `Kubernetes v1.34.3`."""
+    try:
+        server = find_binaries(os.environ).kube_apiserver
+    except EnvtestError:
+        return "no kube-apiserver"
+    return subprocess.check_output([server, "--version"], text=True).strip()
 
 
 def commit() -> str:

@@ -8,7 +8,7 @@ from typing import Final
 
 from bench.baseline import BASELINE
 from bench.cases import Step
-from bench.machine import machine, python
+from bench.machine import kubernetes, machine, python
 from bench.rows import HEADLINES, SECTIONS, Row
 from bench.saved import Done
 from bench.trial import Product, Sizes
@@ -117,6 +117,7 @@ def to_page(done: Mapping[Step, Done], missing: Sequence[Step], sizes: Sizes) ->
         minutes=took_s / 60,
         others_cores=sum(result.others_cores * result.took_s for result in results) / took_s,
         python=python(),
+        kubernetes=kubernetes(),
         **machine(),
         **asdict(sizes),
     )

@@ -9,7 +9,7 @@ import msgspec
 
 import ferrolb
 from bench.cases import Step
-from bench.machine import machine, python
+from bench.machine import kubernetes, machine, python
 from bench.trial import Sample, Sizes
 
 
@@ -27,11 +27,12 @@ class Done:
 
 
 class Saved:
-    """The steps measured with this source code, these sizes, this Python and this machine."""
+    """The steps measured with this source code, these sizes, these versions and this machine."""
 
     def __init__(self, root: Path, sizes: Sizes, *, has_metallb: bool) -> None:
-        circumstances = json.dumps([machine(), python(), asdict(sizes), has_metallb]).encode()
-        self._folder = root / _digest(circumstances + _source(Path(ferrolb.__file__).parent))
+        circumstances = json.dumps([machine(), python(), kubernetes(), asdict(sizes), has_metallb])
+        source = _source(Path(ferrolb.__file__).parent)
+        self._folder = root / _digest(circumstances.encode() + source)
 
     def get(self, step: Step) -> Done | None:
         """Return what the step has measured; None if it has no readable file."""

@@ -35,12 +35,18 @@ class Bench:
         return CliRunner().invoke(command.main, words, catch_exceptions=False)
 
 
+def install_kubernetes(folder, version):
+    (folder / "kube-apiserver").write_text(f"#!/bin/sh\necho Kubernetes {version}\n")
+
+
 @pytest.fixture
 def bench(tmp_path, monkeypatch):
     bench = Bench(tmp_path)
     monkeypatch.setenv("FERROLB_METALLB_DIR", str(tmp_path))
-    for name in ("controller", "speaker"):
+    monkeypatch.setenv("KUBEBUILDER_ASSETS", str(tmp_path))
+    for name in ("controller", "speaker", "kube-apiserver", "etcd"):
         (tmp_path / name).touch(0o755)
+    install_kubernetes(tmp_path, "v1.34.3")
     monkeypatch.setattr(command, "PAGE", bench.page)
     for name, case in CASES.items():
         monkeypatch.setitem(CASES, name, replace(case, measure=partial(bench.measure, name)))
@@ -104,6 +110,15 @@ def test_results_of_other_code_or_sizes_and_damaged_files_are_not_used(bench, mo
     monkeypatch.setattr(saved, "_source", lambda _: b"changed")
     bench.run("--quick")
     assert bench.measured == everything
+
+
+def test_another_kubernetes_is_measured_again_and_named_on_the_page(bench, tmp_path):
+    bench.run()
+    everything = bench.measured
+    install_kubernetes(tmp_path, "v1.37.3")
+    bench.run()
+    assert bench.measured == everything
+    assert " and Kubernetes v1.37.3." in bench.page.read_text()
 
 
 def test_a_missing_program_is_reported_before_anything_is_measured(bench, tmp_path):

@@ -3,7 +3,7 @@
 import asyncio
 import socket
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from ipaddress import IPv6Address
 
@@ -47,8 +47,15 @@ class Router:
         self.most_open = max(self.open, self.most_open)
         self.table.clear()
         writer.write(self.hello)
-        framer = Framer()
         await self.is_reading.wait()
+        with suppress(ConnectionResetError):  # from a session that is cancelled with unread bytes
+            await self._read(reader)
+        await self.may_close.wait()
+        self.open -= 1
+        writer.close()
+
+    async def _read(self, reader: asyncio.StreamReader) -> None:
+        framer = Framer()
         while data := await reader.read(65536):
             self.received += len(data)
             for kind, body in framer.feed(data):
@@ -58,9 +65,6 @@ class Router:
                     self.opens.append(body)
                 elif kind is MessageType.NOTIFICATION:
                     self.notifications.append(body)
-        await self.may_close.wait()
-        self.open -= 1
-        writer.close()
 
     def _apply(self, body: bytes) -> None:
         update = decode_update(body, SessionTerms(is_internal=False))

@@ -11,6 +11,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -70,7 +71,13 @@ def main(parts: list[str]) -> int:
 
 @contextmanager
 def _in_background(target: str) -> Iterator[subprocess.Popen[bytes]]:
-    with subprocess.Popen([*_MAKE, target], start_new_session=True) as process:
+    """Start a part with its own TMPDIR: pytest can fail if two runs clean one folder at once."""
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        subprocess.Popen(
+            [*_MAKE, target], env={**os.environ, "TMPDIR": folder}, start_new_session=True
+        ) as process,
+    ):
         try:
             os.setpriority(os.PRIO_PGRP, process.pid, _LOWEST_PRIORITY)
             with suppress(OSError):  # where Linux schedules by session, only this counts

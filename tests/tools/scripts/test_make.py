@@ -53,6 +53,15 @@ def test_no_part_stops_the_next(tmp_path, first, strict, status, ending):
     assert ending in done.stdout
 
 
+def test_a_part_in_the_background_has_its_own_temporary_folder(tmp_path):
+    (tmp_path / "Makefile").write_text("part: ; mktemp >made\n")
+    argv = sys.executable, ROOT / "scripts/run_parts.py", "+part"
+    assert run(*argv, cwd=tmp_path, TMPDIR=str(tmp_path)).returncode == 0
+    folder = Path((tmp_path / "made").read_text()).parent
+    assert folder.parent == tmp_path
+    assert not folder.exists()
+
+
 @pytest.mark.parametrize(
     ("served", "named", "error"),
     [("right", "", ""), ("wrong", "", "checksum"), ("right", "empty", "missing or changed")],

@@ -1,4 +1,4 @@
 """Measures FerroLB beside MetalLB; `python -m bench --help` says how.
 
-Nothing here is a test: a figure that misses its goal is reported, and never fails anything.
+Nothing here is a test: a bad figure is reported, and never fails anything.
 """

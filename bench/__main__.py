@@ -9,7 +9,7 @@ from typing import Final, NoReturn
 import click
 
 from bench.cases import CASES, steps
-from bench.page import to_page, to_table
+from bench.page import to_pages, to_tables
 from bench.programs import ROOT, BenchError, has_metallb, metallb_program
 from bench.run import run
 from bench.saved import Saved
@@ -78,7 +78,8 @@ go to the folder of --results instead, and no page is written unless it is named
 @click.option(
     "--page",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="The page to write; default docs/benchmarks.md, for all cases beside MetalLB.",
+    help="The page to write, with measurements.md beside it; default docs/benchmarks.md, "
+    "for all cases beside MetalLB.",
 )
 @click.option(
     "--results",
@@ -100,7 +101,7 @@ def main(  # noqa: PLR0913 - one for each option
     page: Path | None,
     results: Path,
 ) -> None:
-    """Measure controller and speakers beside MetalLB's, and print the table."""
+    """Measure controller and speakers beside MetalLB's, and print the tables."""
     try:
         for name in ("controller", "speaker") if has_metallb() else ():
             metallb_program(name)
@@ -130,9 +131,11 @@ def main(  # noqa: PLR0913 - one for each option
     if page is None and not cases and sizes == Sizes() and has_metallb():
         page = PAGE
     if page and done:
-        text = trouble_table.with_table(to_page(done, missing, sizes), Results(PUBLISHED))
+        pages = to_pages(done, missing, sizes)
+        page.with_name("measurements.md").write_text(pages.measurements, encoding="utf-8")
+        text = trouble_table.with_table(pages.benchmarks, Results(PUBLISHED))
         page.write_text(text, encoding="utf-8")
-    click.echo(to_table(done, sizes, cases or CASES))
+    click.echo(to_tables(done, sizes, cases or CASES))
     sys.exit(bool(missing))
 
 

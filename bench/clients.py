@@ -1,4 +1,8 @@
-"""The case `clients`: how many new connections fail when a real node loses power."""
+"""The case `clients`: how many new connections fail when a real node loses power.
+
+Each connection has a source port of its own, because a node sends a reused port to the same dead
+Pod.
+"""
 
 import json
 from pathlib import Path

@@ -1,19 +1,16 @@
-"""Fills the template `page.md` with the results and the sizes."""
+"""Fills the templates `benchmarks.md` and `measurements.md` with the results and the sizes."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from statistics import median
-from typing import Final
+from typing import Final, NamedTuple
 
-from bench.baseline import BASELINE
 from bench.cases import Step
 from bench.machine import kubernetes, machine, python
 from bench.rows import HEADLINES, SECTIONS, Row
 from bench.saved import Done
 from bench.trial import Product, Sizes
-
-_TEMPLATE: Final = Path(__file__).with_name("page.md")
 
 _NOISE_RATIO: Final = 1.2
 """Single samples that differ by no more than this factor show no winner."""
@@ -33,10 +30,6 @@ class _Line:
         return median(self.ours) / median(self.theirs) if is_defined else None
 
     @property
-    def is_measured(self) -> bool:
-        return bool(self.ours or self.theirs)
-
-    @property
     def winner(self) -> Product | None:
         """None unless the samples show a difference."""
         if self.row.is_control or not (self.ours and self.theirs):
@@ -45,16 +38,6 @@ class _Line:
             return Product.FERROLB
         if _is_clearly_less(self.theirs, self.ours):
             return Product.METALLB
-        return None
-
-    @property
-    def is_met(self) -> bool | None:
-        """None without a goal, or without the figures to judge it."""
-        if self.row.max_value is not None and self.ours:
-            judged = max(self.ours) if self.row.judges_worst else median(self.ours)
-            return judged <= self.row.max_value
-        if self.row.max_ratio is not None and self.ours and self.theirs:
-            return median(self.ours) <= self.row.max_ratio * median(self.theirs)
         return None
 
     def comparison(self) -> list[str]:
@@ -66,61 +49,81 @@ class _Line:
             self.winner or "",
         ]
 
-    def goal(self) -> str:
-        if self.is_met is None:
-            return ""
-        row = self.row
-        limit = f"{row.max_ratio:g}" if row.max_ratio else f"{row.max_value:g} {row.unit}".strip()
-        return f"{limit}: {'met' if self.is_met else '**missed**'}"
+
+class Pages(NamedTuple):
+    """The texts of both pages. Each row is on one of them."""
+
+    benchmarks: str
+    measurements: str
 
 
-def to_table(done: Mapping[Step, Done], sizes: Sizes, cases: Collection[str]) -> str:
-    """Return the table of all rows of these cases."""
-    table = [
-        "| less is better | FerroLB | MetalLB | ratio | winner | goal |",
-        "|---|---|---|---|---|---|",
-    ]
-    for case, (title, _) in SECTIONS.items():
-        if case in cases:
-            table.append(f"| **{title.format_map(asdict(sizes))}** | | | | | |")
-            table += (
-                _table_row(line.row.label, *line.comparison(), line.goal())
-                for line in _lines(done, case)
-            )
-    return "\n".join(table)
+def to_tables(done: Mapping[Step, Done], sizes: Sizes, cases: Collection[str]) -> str:
+    """Return a table of all rows for each of these cases."""
+    return "\n\n".join(
+        _table(_title(case, sizes), list(_lines(done, case))) for case in SECTIONS if case in cases
+    )
 
 
-def _headlines(done: Mapping[Step, Done], sizes: Sizes) -> str:
-    table = ["| less is better | FerroLB | MetalLB | ratio | winner |", "|---|---|---|---|---|"]
+def to_pages(done: Mapping[Step, Done], missing: Sequence[Step], sizes: Sizes) -> Pages:
+    """Return both pages; at least one step must be done."""
+    lacking = f"\n\nNot measured: {', '.join(map(str, missing))}." if missing else ""
+    fields = {
+        "headlines": _headline_table(done, sizes) + lacking,
+        "tables": {case: _detail_table(done, sizes, case) for case in SECTIONS},
+        **_circumstances(done.values()),
+        **asdict(sizes),
+    }
+    return Pages(_fill("benchmarks.md", fields), _fill("measurements.md", fields))
+
+
+def _fill(template: str, fields: Mapping[str, object]) -> str:
+    return Path(__file__).with_name(template).read_text(encoding="utf-8").format_map(fields)
+
+
+def _circumstances(results: Collection[Done]) -> dict[str, object]:
+    took_s = sum(result.took_s for result in results)
+    return {
+        "date": min(result.date for result in results),
+        "commit": " and ".join(sorted({result.commit for result in results})),
+        "minutes": took_s / 60,
+        "others_cores": sum(result.others_cores * result.took_s for result in results) / took_s,
+        "python": python(),
+        "kubernetes": kubernetes(),
+        **machine(),
+    }
+
+
+def _headline_table(done: Mapping[Step, Done], sizes: Sizes) -> str:
+    lines = []
     for (case, figure), label in HEADLINES.items():
         [line] = (line for line in _lines(done, case) if line.row.figure == figure)
-        if line.is_measured:
-            table.append(_table_row(label.format_map(asdict(sizes)), *line.comparison()))
-    return "\n".join(table)
+        link = f"[{label.format_map(asdict(sizes))}](measurements.md#{SECTIONS[case].anchor})"
+        lines.append(replace(line, row=replace(line.row, label=link)))
+    return _table("less is better", lines) + _loss_reasons(lines)
 
 
-def to_page(done: Mapping[Step, Done], missing: Sequence[Step], sizes: Sizes) -> str:
-    """Return the whole page; at least one step must be done."""
-    missed = [line.row for case in SECTIONS for line in _lines(done, case) if line.is_met is False]
-    reasons = "\n".join(
-        f"- The row **{row.label}** misses its goal. {row.reason}" for row in missed
-    )
-    lacking = f"Not measured: {', '.join(map(str, missing))}." if missing else ""
-    results = done.values()
-    took_s = sum(result.took_s for result in results)
-    return _TEMPLATE.read_text(encoding="utf-8").format(
-        headlines=_headlines(done, sizes),
-        baseline=BASELINE,
-        table="\n\n".join(filter(None, [to_table(done, sizes, SECTIONS), reasons, lacking])),
-        date=min(result.date for result in results),
-        commit=" and ".join(sorted({result.commit for result in results})),
-        minutes=took_s / 60,
-        others_cores=sum(result.others_cores * result.took_s for result in results) / took_s,
-        python=python(),
-        kubernetes=kubernetes(),
-        **machine(),
-        **asdict(sizes),
-    )
+def _detail_table(done: Mapping[Step, Done], sizes: Sizes, case: str) -> str:
+    lines = [line for line in _lines(done, case) if (case, line.row.figure) not in HEADLINES]
+    return _table(_title(case, sizes), lines) + _loss_reasons(lines)
+
+
+def _title(case: str, sizes: Sizes) -> str:
+    return SECTIONS[case].title.format_map(asdict(sizes))
+
+
+def _table(title: str, lines: Sequence[_Line]) -> str:
+    """Return the table; without any figure of MetalLB, it has only FerroLB's column."""
+    head = [title, "FerroLB"]
+    if any(line.theirs for line in lines):
+        head += ["MetalLB", "ratio", "winner"]
+    rows = ([line.row.label, *line.comparison()][: len(head)] for line in lines)
+    return "\n".join([_table_row(head), "|---" * len(head) + "|", *map(_table_row, rows)])
+
+
+def _loss_reasons(lines: Sequence[_Line]) -> str:
+    lost = (line.row for line in lines if line.winner is Product.METALLB)
+    reasons = "\n".join(f"- **{row.label}**: {row.reason}" for row in lost if row.reason)
+    return f"\n\nWhy MetalLB wins:\n\n{reasons}" if reasons else ""
 
 
 def _lines(done: Mapping[Step, Done], case: str) -> Iterator[_Line]:
@@ -140,7 +143,7 @@ def _is_clearly_less(values: Sequence[float], others: Sequence[float]) -> bool:
     return is_repeated or median(others) > _NOISE_RATIO * median(values)
 
 
-def _table_row(*cells: str) -> str:
+def _table_row(cells: Sequence[str]) -> str:
     return f"| {' | '.join(cells)} |"
 
 

@@ -8,9 +8,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from ipaddress import IPv4Address
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final
 
-from bench.baseline import BASELINE, baseline_speaker
 from bench.labs import lab_of
 from bench.objects import service_name
 from bench.programs import BenchError
@@ -27,29 +26,9 @@ _SETTLE_S: Final = 15.0
 """Until new addresses cause no more announcements, gossip or extra probes."""
 
 
-class _Cost(NamedTuple):
-    """The highest value of any speaker."""
-
-    cpu_share: float
-    packets_per_s: float
-    rss_mb: float
-
-
 def measure(trial: Trial) -> None:
-    """Measure the product; after FerroLB, also its baseline release."""
-    cost = _cost(trial, LabOptions(name="rest", root=trial.folder))
-    trial.record(**cost._asdict())
-    if trial.is_metallb:
-        return
-    command = baseline_speaker(trial.folder)
-    if command is None:
-        trial.progress.tell(f"release {BASELINE} is left out: it is not in this clone's history")
-        return
-    baseline = _cost(trial, LabOptions(name="base", root=trial.folder, speaker_command=command))
-    trial.record(baseline_cpu_ratio=cost.cpu_share / baseline.cpu_share)
-
-
-def _cost(trial: Trial, options: LabOptions) -> _Cost:
+    """Record the highest CPU, packet rate and memory of any speaker."""
+    options = LabOptions(name="rest", root=trial.folder)
     with lab_of(options, is_metallb=trial.is_metallb) as lab, _kubelets(lab):
         stage = Stage.of(lab)
         _add_services(stage, trial.sizes.rest_services - 1)  # the stage has one
@@ -60,7 +39,7 @@ def _cost(trial: Trial, options: LabOptions) -> _Cost:
         began = time.monotonic()
         packets_per_s = resting(stage, trial.sizes.seconds)["packets_per_s"]
         cpu_s = max(run_time_s(lab, node, pid) - before[node] for node, pid in pids.items())
-        return _Cost(
+        trial.record(
             cpu_share=100 * cpu_s / (time.monotonic() - began),
             packets_per_s=packets_per_s,
             rss_mb=max(usage_of(lab, node, pid).rss_mb for node, pid in pids.items()),

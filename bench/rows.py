@@ -1,10 +1,8 @@
-"""The rows of the page's tables, by case, with their goals."""
+"""The rows of the pages' tables, by case."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final, NamedTuple
-
-from bench.baseline import BASELINE
 
 
 @dataclass(frozen=True, slots=True)
@@ -15,14 +13,8 @@ class Row:
     label: str
     """Names each flag without which FerroLB's figure would differ."""
     unit: str = ""
-    max_ratio: float | None = None
-    """The goal, as a multiple of MetalLB's value."""
-    max_value: float | None = None
-    """The goal, in the row's unit."""
-    judges_worst: bool = False
-    """`max_value` holds for every run, not only for the median."""
     reason: str = ""
-    """Where the cost lies, according to a profile. It is shown if the goal is missed."""
+    """Where the cost lies, according to a profile. It is shown if MetalLB wins."""
     is_control: bool = False
     """It describes the machine, so it has no ratio."""
 
@@ -31,6 +23,8 @@ class Section(NamedTuple):
     """The rows of one case; the title may name fields of `Sizes`."""
 
     title: str
+    anchor: str
+    """Of the heading in `measurements.md` that has the method."""
     rows: list[Row]
 
 
@@ -54,15 +48,10 @@ def _death_rows(role: str, who: str) -> Iterator[Row]:
 
 SECTIONS: Final = {
     "failover": Section(
-        "[Failover](#failover)",
+        "Failover",
+        "failover",
         [
-            Row(
-                "crash_ms",
-                "the node dies",
-                "ms",
-                max_value=400,
-                reason="The successor waits for the failover time, which is 0.3 s.",
-            ),
+            Row("crash_ms", "the node dies", "ms"),
             Row("kill_ms", "`--restart-grace=0`: the speaker is killed", "ms"),
             Row("stop_ms", "`--restart-grace=0`: after SIGTERM, no answer for", "ms"),
             Row("overlap_ms", "`--restart-grace=0`: after SIGTERM, two answers for", "ms"),
@@ -70,17 +59,19 @@ SECTIONS: Final = {
         ],
     ),
     "clients": Section(
-        "[New connections](#new-connections) that fail, of 700 in 70 s",
+        "New connections that fail, of 700 in 70 s",
+        "new-connections",
         [*_death_rows("owner", "the announcing node"), *_death_rows("worker", "another node")],
     ),
     "connections": Section(
-        "[Connections in use](#open-connections): broken, of 50",
+        "Connections in use: broken, of 50",
+        "open-connections",
         [
             Row("rollout_broken", "the speakers restart in turn"),
             Row("crash_broken", "the speaker crashes, and starts at once"),
             Row("long_crash_broken", "it crashes, and starts after 10 s"),
             Row("maintenance_broken", "the node goes into maintenance"),
-            Row("return_broken", "it returns"),
+            Row("return_broken", "the node returns from maintenance"),
             Row("leave_broken", "BGP: one of three nodes leaves"),
             Row("join_broken", "BGP: it joins"),
             Row("pause_ms", "longest pause of an unbroken one", "ms"),
@@ -92,7 +83,8 @@ SECTIONS: Final = {
         ],
     ),
     "replies": Section(
-        "[Replies](#replies): the cost of `reply-via`",
+        "Replies: the cost of `reply-via`",
+        "replies",
         [
             Row("upload_loss_share", "overhead for uploads", "%"),
             Row("download_loss_share", "overhead for downloads", "%"),
@@ -101,48 +93,44 @@ SECTIONS: Final = {
         ],
     ),
     "controller": Section(
-        "[Controller](#controller), {services:,} Services",
+        "Controller, {services:,} Services",
+        "controller",
         [
             Row("all_s", "all get their addresses", "s"),
-            Row("all_cpu_s", "CPU for that", "s"),
+            Row("all_cpu_s", "CPU to assign all addresses", "s"),
             Row("all_writes", "writes for that"),
             Row("peak_rss_mb", "peak memory", "MB"),
             Row("restart_cpu_s", "CPU for a restart", "s"),
             Row("restart_writes", "writes for a restart"),
             Row("address_p50_ms", "a new Service until its address, p50", "ms"),
-            Row("address_p99_ms", "the same, p99", "ms"),
+            Row("address_p99_ms", "a new Service until its address, p99", "ms"),
             Row("after_delete_ms", "the same after a deletion, p50", "ms"),
         ],
     ),
     "reservations": Section(
-        "[Reservations](#reservations) for half of {services:,} Services",
+        "Reservations for half of {services:,} Services",
+        "reservations",
         [
-            Row(
-                "time_ratio",
-                "assignment time with reservations, as a ratio",
-                max_value=1.1,
-                reason="Reading the reservations takes 2 % of the controller's time, which is less "
-                "than the variation between runs.",
-            ),
+            Row("time_ratio", "assignment time with reservations, as a ratio"),
             Row("cpu_ratio", "CPU time, as a ratio"),
         ],
     ),
     "takeover": Section(
-        "[Standby](#a-standby-takes-over), {standby_services:,} Services",
+        "Standby, {standby_services:,} Services",
+        "a-standby-takes-over",
         [
             Row("takeover_s", "a standby's takeover", "s"),
             Row("cpu_s", "CPU for that", "s"),
         ],
     ),
     "speakers": Section(
-        "[Speakers](#speakers-with-many-services), {services:,} Services",
+        "Speakers, {services:,} Services",
+        "speakers-with-many-services",
         [
             Row(
                 "arp_ms",
                 "slowest ARP reply while Services are created",
                 "ms",
-                max_value=500,
-                judges_worst=True,
                 reason="Replies mostly wait for a free CPU core. They also wait for the speaker "
                 "to finish its current task or garbage collection.",
             ),
@@ -153,43 +141,39 @@ SECTIONS: Final = {
                 "move_cpu_s",
                 "`--restart-grace=0`: CPU for that move",
                 "s",
-                max_ratio=1.2,
                 reason="Each moved address needs API writes, and these cause watch events.",
             ),
             Row(
                 "move_writes",
-                "`--restart-grace=0`: writes for that move",
-                max_ratio=1,
+                "`--restart-grace=0`: writes for the move",
                 reason=_WRITES,
             ),
             Row(
                 "start_s",
                 "time to announce everything after a start",
                 "s",
-                max_ratio=1.7,
                 reason="Loading Python code takes about as much CPU time as MetalLB needs "
                 "to announce 1,000 Services.",
             ),
             Row(
                 "start_cpu_s",
-                "CPU for that start",
+                "CPU for the start",
                 "s",
-                max_ratio=1.3,
                 reason="It goes to loading Python code, processing Services and API writes.",
             ),
-            Row("start_writes", "writes for that start", max_ratio=1, reason=_WRITES),
+            Row("start_writes", "writes for the start", reason=_WRITES),
             _BREACHES,
         ],
     ),
     "bgp": Section(
-        "[BGP](#bgp), {routes:,} Services",
+        "BGP, {routes:,} Services",
+        "bgp",
         [
             Row("p50_ms", "a new Service until its route, p50", "ms"),
             Row(
                 "p99_ms",
                 "a new Service until its route, p99",
                 "ms",
-                max_ratio=1,
                 reason="Most CPU time goes to API requests and watch events. The slowest samples "
                 "also wait for the API server or a core.",
             ),
@@ -197,22 +181,18 @@ SECTIONS: Final = {
         ],
     ),
     "bfd": Section(
-        "[BFD](#bfd), 50 ms x 3",
+        "BFD, 50 ms x 3",
+        "bfd",
         [
             Row("cpu_share", "CPU for 8 sessions", "%"),
-            Row(
-                "private_mb",
-                "private memory of the BFD process",
-                "MB",
-                max_value=20,
-                reason="The process has its own Python interpreter and modules.",
-            ),
+            Row("private_mb", "private memory of the BFD process", "MB"),
             Row("frr_ms", "a node dies, until FRR uses the others", "ms"),
             Row("bird_ms", "the same with BIRD", "ms"),
         ],
     ),
     "large": Section(
-        "[A speaker among {large_nodes:,} Nodes](#a-large-cluster)",
+        "A speaker among {large_nodes:,} Nodes",
+        "a-large-cluster",
         [
             Row("start_cpu_s", "start: CPU", "s"),
             Row("start_api_kb", "start: API traffic", "kB"),
@@ -226,28 +206,28 @@ SECTIONS: Final = {
         ],
     ),
     "outage": Section(
-        "[A speaker among {outage_nodes:,} Nodes](#a-large-cluster)",
+        "A speaker among {outage_nodes:,} Nodes",
+        "a-large-cluster",
         [
             Row("rest_api_kb", "API traffic at rest", "kB"),
             Row(
                 "outage_api_kb",
                 "API traffic after an outage",
                 "kB",
-                max_ratio=2,
                 reason="The speaker [lists everything again](api-client.md#when-the-api-is-away), "
                 "in case etcd was restored. Most of the traffic is EndpointSlices.",
             ),
-            Row("outage_cpu_s", "CPU for that", "s"),
+            Row("outage_cpu_s", "CPU after an outage", "s"),
         ],
     ),
     "rest": Section(
-        "[Speakers at rest](#speakers-at-rest), 3 nodes, {rest_services} Services",
+        "Speakers at rest, 3 nodes, {rest_services} Services",
+        "speakers-at-rest",
         [
-            Row("cpu_share", "CPU of the busiest", "%"),
             Row(
-                "baseline_cpu_ratio",
-                f"CPU at rest, times that of FerroLB {BASELINE}",
-                max_value=0.9,
+                "cpu_share",
+                "CPU of the busiest",
+                "%",
                 reason="The largest part goes to the pings that fast failover needs.",
             ),
             Row("packets_per_s", "packets a second of the busiest node"),
@@ -255,7 +235,8 @@ SECTIONS: Final = {
         ],
     ),
     "pods": Section(
-        "[Speaker Pods](#as-pods), 3 nodes",
+        "Speaker Pods, 3 nodes",
+        "as-pods",
         [
             Row("cpu_share", "CPU at rest", "%"),
             Row("working_set_mib", "working set", "MiB"),
@@ -269,17 +250,23 @@ HEADLINES: Final = {
     ("failover", "crash_ms"): "layer-2 failover after a node dies",
     ("connections", "rollout_broken"): "connections broken by restarting the speakers, of 50",
     ("connections", "maintenance_broken"): "connections broken by a node's maintenance, of 50",
-    ("controller", "address_p50_ms"): "a new Service gets its address",
-    ("bgp", "p50_ms"): "a new Service gets its BGP route",
+    ("controller", "address_p50_ms"): "a new Service gets its address, p50",
+    ("bgp", "p50_ms"): "a new Service gets its BGP route, p50",
     ("controller", "all_s"): "{services:,} new Services get their addresses",
     ("speakers", "move_s"): "half of {services:,} addresses move, with `--restart-grace=0`",
     ("speakers", "move_cpu_s"): "CPU for that move, with `--restart-grace=0`",
     ("speakers", "start_s"): "starting speakers announce {services:,} Services on layer 2",
+    ("speakers", "arp_ms"): "slowest ARP reply while {services:,} Services are created",
     ("bgp", "start_s"): "a starting speaker advertises {routes:,} BGP routes",
     ("pods", "cpu_share"): "an idle speaker Pod's CPU, with one Service",
     ("pods", "uncached_mib"): "that Pod's memory, without cached files",
     ("rest", "cpu_share"): "an idle speaker's CPU, with {rest_services} Services",
+    ("rest", "packets_per_s"): "an idle node's packets a second",
     ("speakers", "rss_mb"): "a speaker's memory with {services:,} Services",
     ("large", "rss_mb"): "a speaker's memory among {large_nodes:,} Nodes",
+    ("outage", "outage_api_kb"): "a speaker's API traffic after an outage, {outage_nodes:,} Nodes",
 }
-"""The first table: what users feel, won or lost. By case and figure, a label that stands alone."""
+"""The rows of `benchmarks.md`: what users feel, won or lost. All others are in `measurements.md`.
+
+By case and figure, a label that needs no section's title.
+"""

@@ -33,7 +33,7 @@ class Sizes:
     faults: int = 5
     """Of each kind of failover."""
     repeats: int = 3
-    """Of a figure with a goal, where one lab serves for all repetitions."""
+    """Of a figure, where one lab serves for all repetitions."""
     seconds: int = 30
     """Of a phase whose CPU time is measured."""
     server: Server = Server.REAL

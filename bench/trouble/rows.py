@@ -1,4 +1,9 @@
-"""The rows, in the table's order. `Scene.reset` cleans up before each run."""
+"""The rows, in the table's order. `Scene.reset` cleans up before each run.
+
+Firewall rules are stateless, and are added after the speakers have started. Source ranges admit the
+clients, but not the nodes. In `other-policy`, firewall rules imitate a NetworkPolicy for the Pods
+of a second Service.
+"""
 
 import time
 from collections.abc import Callable

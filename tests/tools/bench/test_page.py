@@ -2,23 +2,23 @@
 
 import pytest
 from bench.cases import Step
-from bench.page import to_page
+from bench.page import to_pages
 from bench.saved import Done
 from bench.trial import Product, Sample, Sizes
 
 
 def page_of(figure, ours, theirs):
-    """Return the page for one figure of the case `speakers`."""
+    """Return both pages for one figure of the case `speakers`."""
     samples = [Sample(Product.FERROLB, figure, value) for value in ours]
     samples += [Sample(Product.METALLB, figure, value) for value in theirs]
     done = Done(date="2026-01-01", commit="abc", took_s=1, others_cores=0, samples=samples)
-    return to_page({Step("speakers", Product.FERROLB, 1): done}, [], Sizes())
+    return "".join(to_pages({Step("speakers", Product.FERROLB, 1): done}, [], Sizes()))
 
 
 def cells(page, label):
-    [line] = (line for line in page.splitlines() if line.startswith(f"| {label}"))
+    [line] = (line for line in page.splitlines() if line.startswith((f"| {label}", f"| [{label}")))
     texts = [cell.strip() for cell in line.split("|")[2:-1]]
-    return dict(zip(("ours", "theirs", "ratio", "winner", "goal"), texts, strict=False))
+    return dict(zip(("ours", "theirs", "ratio", "winner"), texts, strict=False))
 
 
 @pytest.mark.parametrize(
@@ -35,25 +35,22 @@ def cells(page, label):
         ([100, 101, 102], [103, 104, 105], "FerroLB"),
         ([100, 101, 102], [103], ""),
         ([1, 2, 9], [8], ""),
-        ([1], [], ""),
     ],
 )
 def test_a_winner_needs_separate_ranges_or_more_than_a_fifth(ours, theirs, winner):
     page = page_of("start_s", ours, theirs)
     assert cells(page, "starting speakers announce")["winner"] == winner
-    assert cells(page, "time to announce everything")["winner"] == winner
+    assert ("Loading Python code takes" in page) == (winner == "MetalLB")
 
 
 def test_a_control_has_no_winner():
     assert cells(page_of("control_ms", [1], [9]), "control: longest delay")["winner"] == ""
 
 
-def test_one_late_arp_reply_misses_the_goal():
-    page = page_of("arp_ms", [10, 20, 501], [])
-    assert cells(page, "slowest ARP reply")["goal"] == "500 ms: **missed**"
+def test_a_table_without_metallb_has_no_comparison():
+    assert cells(page_of("start_s", [1], []), "starting speakers announce") == {"ours": "1 s"}
 
 
 def test_a_row_without_samples_says_so_and_has_no_verdict():
     page = page_of("start_s", [1], [1])
-    assert list(cells(page, "the node dies").values()) == ["not measured", "", "", "", ""]
-    assert "layer-2 failover after a node dies" not in page
+    assert list(cells(page, "layer-2 failover").values()) == ["not measured", "", "", ""]

@@ -18,6 +18,7 @@ class Bench:
 
     def __init__(self, folder):
         self.page, self.results = folder / "page.md", folder / "results"
+        self.measurements = folder / "measurements.md"
         self.measured: list[str] = []
         self.broken = ""
 
@@ -53,26 +54,29 @@ def bench(tmp_path, monkeypatch):
     return bench
 
 
-def test_a_short_table_precedes_every_row_and_a_missed_goal_has_its_reason(bench):
+def test_each_row_is_on_one_of_the_two_pages(bench):
     assert bench.run().exit_code == 0
-    first, page, trouble = re.split("## All figures|## Ordinary trouble", bench.page.read_text())
-    assert first.count("\n| ") == 1 + len(HEADLINES) == 16
-    assert "| layer-2 failover after a node dies | 1 ms | 4 ms | 0.25 | FerroLB |" in first
+    first, trouble = bench.page.read_text().split("## Ordinary trouble")
+    assert first.count("\n| ") == 1 + len(HEADLINES) == 19
+    assert "a node dies](measurements.md#failover) | 1 ms | 4 ms | 0.25 | FerroLB |" in first
     assert "| `death` |" in trouble
-    assert page.count("\n| ") == 1 + sum(1 + len(section.rows) for section in SECTIONS.values())
-    assert "not measured" not in page
-    assert "| the node dies | 1 ms | 4 ms | 0.25 | FerroLB | 400 ms: met |" in page
-    assert "| CPU for that start | 6 s (1 to 11) | 4 s | 1.5 |  | 1.3: **missed** |" in page
-    assert "| a standby's takeover | 1 s |  |  |  |  |" in page
-    assert len(re.findall(r" misses its goal\. \w", page)) == page.count("**missed**") == 6
+    second = bench.measurements.read_text()
+    figures = re.findall(r"^\| [^|]+ \| \d", first + second, re.MULTILINE)
+    assert len(figures) == sum(len(section.rows) for section in SECTIONS.values())
+    assert "not measured" not in first + second
+    assert "| CPU for the start | 6 s (1 to 11) | 4 s | 1.5 |  |\n" in second
+    assert "| a standby's takeover | 1 s |\n" in second
 
 
-def test_the_page_has_each_heading_that_the_manual_links_to(bench):
+def test_the_pages_have_each_heading_that_the_manual_links_to(bench):
     bench.run()
-    page = bench.page.read_text()
-    manual = "".join(path.read_text() for path in [ROOT / "README.md", *ROOT.glob("docs/**/*.md")])
-    linked = {*re.findall(r"benchmarks\.md#([\w-]+)", manual), *re.findall(r"\(#([\w-]+)", page)}
-    assert linked <= {title.lower().replace(" ", "-") for title in re.findall(r"## (.*)", page)}
+    pages = {"benchmarks": bench.page, "measurements": bench.measurements}
+    paths = [ROOT / "README.md", *ROOT.glob("docs/**/*.md"), *pages.values()]
+    manual = "".join(path.read_text() for path in paths)
+    for name, path in pages.items():
+        page = path.read_text()
+        linked = {*re.findall(rf"{name}\.md#([\w-]+)", manual), *re.findall(r"\(#([\w-]+)", page)}
+        assert linked <= {title.lower().replace(" ", "-") for title in re.findall(r"## (.*)", page)}
 
 
 def test_a_step_that_fails_is_left_out_and_alone_is_repeated(bench):
@@ -97,6 +101,7 @@ def test_only_a_whole_run_beside_metallb_replaces_the_page(bench, monkeypatch):
     monkeypatch.delenv("FERROLB_METALLB_DIR")
     bench.run()
     assert not bench.page.exists()
+    assert not bench.measurements.exists()
 
 
 def test_results_of_other_code_or_sizes_and_damaged_files_are_not_used(bench, monkeypatch):
@@ -118,7 +123,7 @@ def test_another_kubernetes_is_measured_again_and_named_on_the_page(bench, tmp_p
     install_kubernetes(tmp_path, "v1.37.3")
     bench.run()
     assert bench.measured == everything
-    assert " and Kubernetes v1.37.3." in bench.page.read_text()
+    assert " and Kubernetes v1.37.3." in bench.measurements.read_text()
 
 
 def test_a_missing_program_is_reported_before_anything_is_measured(bench, tmp_path):

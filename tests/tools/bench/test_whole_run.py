@@ -15,6 +15,6 @@ def test_a_case_fills_each_of_its_rows(case, tmp_path, monkeypatch):
     words = ["--quick", "--dev-server", f"--case={case}", f"--results={tmp_path}"]
     argv = [sys.executable, "-m", "bench", *words]
     table = subprocess.check_output(argv, cwd=ROOT, text=True, timeout=120)
-    labels = [line.split("|")[1].strip() for line in table.splitlines()[3:]]
+    labels = [line.split("|")[1].strip() for line in table.splitlines()[2:]]
     assert labels == [row.label for row in SECTIONS[case].rows]
     assert "not measured" not in table

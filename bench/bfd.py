@@ -18,7 +18,7 @@ from bench.bfd_lab import bfd_lab, cpu_limit
 from bench.programs import ROOT
 
 _PAGE: Final = ROOT / "docs" / "long-runs.md"
-_TABLE: Final = re.compile(r"^\| BFD \| goal .*(\n\|.*)+", re.MULTILINE)
+_TABLE: Final = re.compile(r"^\| BFD \| flaps .*(\n\|.*)+", re.MULTILINE)
 
 _STRAINS: Final = {
     "busy": ("all cores busy", 50, 2000, 60),
@@ -64,7 +64,7 @@ def steady(strain: str, minutes: int | None, *, fill: bool) -> None:
         _print(peer=peer)
     count = max(len(flaps), peer["bfd"]["counters"]["sessionDownEvents"])
     what = f"{title}, {interval_ms} ms x 3, {services:,} Services"
-    _row(what, "no flap", f"{count} in {minutes} minutes", ticks)
+    _print(row=[what, f"{count} in {minutes} minutes", _busy_since(ticks)])
 
 
 @contextmanager
@@ -103,10 +103,6 @@ def _ticks() -> tuple[int, int]:
 def _busy_since(before: tuple[int, int]) -> str:
     idle, total = _ticks()
     return f"{100 - 100 * (idle - before[0]) / (total - before[1]):.0f} %"
-
-
-def _row(what: str, goal: str, result: str, ticks: tuple[int, int]) -> None:
-    _print(row=[what, goal, result, _busy_since(ticks)])
 
 
 def _print(**fields: object) -> None:

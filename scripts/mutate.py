@@ -4,6 +4,8 @@ mutmut makes the mutants, in a copy below build/mutate, and runs for each the te
 function. It changes only functions and methods, and of the decorated ones only static and class
 methods. So it leaves out properties, context managers, cached functions, constants, tables and
 the defaults of fields. Nor does it change what stands inside `len()` or `isinstance()`.
+
+This script samples mutants through mutmut's internal functions, so test it after upgrading mutmut.
 """
 
 import argparse

@@ -1,4 +1,27 @@
-"""Everyday changes in a healthy cluster move no address that works, and accuse no sound node."""
+"""Everyday changes in a healthy cluster move no address that works, and accuse no sound node.
+
+`make test-long SUITE=healthy MINUTES=30 SEED=1` runs this test of the forwarding check.
+
+Each seed gives a lab of two to four nodes with the real kube-proxy, on layer 2, BGP or both; some
+have a lone Service. Its 20 changes, of which many overlap, take about five minutes. Without `SEED`,
+the first seed is random.
+
+- source ranges or a NetworkPolicy are added or removed: they reach the nodes up to 10 s apart
+- Pods crash or hang: for 5 to 20 s, with or without a readiness probe
+- an application scales, also to zero, or a node is drained: once while kube-proxy restarts
+- the cluster autoscaler adds or removes its taint: kube-proxy then fails `/healthz`
+- kube-proxy, the network plugin or a speaker restarts: for 5 to 20 s; the plugin also for 45 s
+- a node reboots without a drain: the other nodes lose their routes to its Pods
+
+The test fails if any address or route leaves a node, or a node is reported as not serving, without
+a named exception (`tests/support/healthy/excuses.py`). It also fails if such a report lasts for 24
+s after the change, or if a connection to an unchanged Service breaks although its address and Pods
+stay. The output has a command that replays each cluster.
+
+Firewall rules imitate the NetworkPolicies and the failing Pods, a script the plugin's health port,
+and a cut cable the reboot. With `FERROLB_DROP_DEAD_ENDPOINTS=true` in the environment, the test
+also fails if a Pod is marked while its node is on the network.
+"""
 
 import os
 import secrets

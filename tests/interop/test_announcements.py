@@ -2,6 +2,17 @@
 
 Each product has a lab. Once an edit has settled, every difference in the routes and in the answers
 to ARP requests must be a row of docs/differences.md.
+
+Each lab has FerroLB's controller, three nodes, two segments, an iBGP router and an eBGP router. A
+seed gives a first file and 25 edits: changed selections and attributes, missing names, renamed,
+split and merged pools with or without pruning, invalid objects, reverts and restarts.
+
+After each edit, the test compares every route's prefix, next hop, communities and local preference,
+and the node and interface that answer ARP. While MetalLB refuses the configuration,
+`tests/support/announcements/bounds.py` judges FerroLB instead.
+
+The default run has 12 first files. A failure prints the edits so far, and a command that replays
+them, such as `make test-announcements SEED=3 SEQUENCES=1`.
 """
 
 import os

@@ -3,6 +3,10 @@
 MetalLB's runs as a process. Ours gets the stored objects on a virtual clock, so that its delays
 take no time. Each different outcome must be a row of docs/differences.md. After one, both go on
 from MetalLB's addresses.
+
+The edits create, change and delete IPv4 Services in two namespaces, with sharing keys, traffic
+policies, address requests and labels. They also change pools. After each edit, the test waits until
+FerroLB has applied delayed changes, then compares the assigned addresses.
 """
 
 import asyncio

@@ -1,4 +1,8 @@
-"""The manual's kubeadm cluster, from its first command to a reboot."""
+"""The manual's kubeadm cluster, from its first command to a reboot.
+
+It installs FerroLB, sends traffic, and reboots the node that holds the API server's virtual IP.
+`make test-kubeadm-long` adds upgrades, power losses and new nodes.
+"""
 
 import os
 

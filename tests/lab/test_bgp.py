@@ -1,4 +1,18 @@
-"""Speakers that announce addresses to a real router (FRR), the clients' only way to them."""
+"""Speakers that announce addresses to a real router (FRR), the clients' only way to them.
+
+These tests, and those of these rules in tests/rules.toml, cover the BGP subjects of MetalLB's
+end-to-end suite:
+
+- traffic policies, shared addresses, unavailable nodes: B-3 to B-5, B-18, B-20, B-21
+- sessions: router id, AS numbers, timers: B-1, B-8, B-37, B-62, B-65, B-67 to B-69, B-74, B-75
+- communities, local preference, aggregation, both families: B-6, B-14 to B-16, B-70
+- selectors for peers, nodes and Services: B-7, B-9 to B-13
+- routes from a neighbour are rejected: B-72
+- changed configuration, ServiceBGPStatus, metrics: B-76, this file
+- BFD: with routers (`tests/interop/test_bfd_routers.py`), in the lab (`tests/lab/test_bfd.py`)
+- graceful restart, unnumbered peers: restarts (`tests/lab/test_bgp_restart.py`)
+- extra FRR configuration: not supported: C-9
+"""
 
 import os
 import shutil

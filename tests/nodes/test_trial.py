@@ -4,6 +4,9 @@
 
 BGP may also be `frr-k8s`. Differences are printed as they occur and do not end the run. The folder
 that is printed first keeps the audit log, the captures, and a recording for `tests.trial.replay`.
+
+The test fails if an observer reports an unexplained difference, writes to the API, or announces an
+address.
 """
 
 import asyncio

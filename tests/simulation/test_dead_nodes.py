@@ -1,4 +1,8 @@
-"""Each node has its own failover time, and `--drop-dead-endpoints` takes only the dead for dead."""
+"""Each node has its own failover time, and `--drop-dead-endpoints` takes only the dead for dead.
+
+The long profile plays 2,000 stories. No node may count as dead while one of its watchers reaches
+it.
+"""
 
 from dataclasses import replace
 from itertools import product

@@ -1,4 +1,14 @@
-"""The stored stories cost clients no more than their files say."""
+"""The stored stories cost clients no more than their files say.
+
+- `promised.txt` has the manual's promises, and `found.txt` regression cases. No story may exceed
+  its limits.
+- `generated.txt` has the first 200 seeds. The test fails if a story fails in a new way, total
+  outages or moves increase, or the generator gives other stories.
+- `exceptions.txt` has the known limits. The test fails if a figure changes.
+
+`make soak ARGS=--record` saves each story's outages and moves in the last two files, and prints the
+totals. If a total rises, the commit message must say why and give the old and new values.
+"""
 
 from functools import cache
 from pathlib import Path

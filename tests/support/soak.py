@@ -1,6 +1,21 @@
 """`make soak`: stories and pairs of events among simulated speakers, and pairs among `ferrolb vip`.
 
 It tries one seed after the other on each. A failure prints the options that replay it.
+
+A failing story is minimized first. Check whether a row of "Limits" in docs/failover.md explains it.
+
+    make soak STORY="n3 n5; service a fd00::107; reject kubelet n5 n3; at 0 killall n3"
+
+`--harm` also prints the totals of the plain rule: FerroLB with its election replaced by MetalLB's.
+Everything else is unchanged, including the forwarding check and the handling of maintenance and
+failed interfaces.
+
+`--plant` injects the bugs of `tests/support/ownership/planted.py` one at a time, and prints the
+story that detects each.
+
+The pairs are of these faults: crash, pause, restart, link loss and partition. For `ferrolb vip`,
+the simulation adds shutdowns and failing API servers. Exactly one node in each network partition
+must have the address, and the address must not move needlessly.
 """
 
 import argparse
@@ -87,7 +102,9 @@ PROGRAMS = {
 
 
 def _options():
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawTextHelpFormatter
+    )
     parser.add_argument("--seconds", type=float, default=600.0)
     parser.add_argument("--program", choices=PROGRAMS, help="only this one")
     parser.add_argument("--first", type=int, default=0, help="the first seed")

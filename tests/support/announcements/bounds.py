@@ -3,6 +3,14 @@
 MetalLB ignores a configuration with an invalid object, so it cannot judge ours then. These bounds
 do: memory only prolongs, and the valid objects apply. If all objects are valid, the bounds admit
 one result, which must also be MetalLB's. That tests the bounds themselves.
+
+In detail, for FerroLB:
+
+- It announces only what the written objects say, or what it announced before the edit. A last valid
+  version keeps its attributes, and fails over.
+- It announces all that the valid objects say.
+- An announcement lasts while its objects exist and ask for it, even if they become invalid. The
+  exception is renaming a pool whose advertisement is invalid (docs/editing.md).
 """
 
 from typing import NamedTuple

@@ -1,6 +1,18 @@
 """Judges a story by what its clients get. It knows no rule or time of the product, and no excuse.
 
 The stories that are known to fail are in `tests/simulation/stories/exceptions.txt`.
+
+A story fails if:
+
+- 15 s after the last change, an address is still moving, or two nodes answer for it;
+- 15 s after the last change, an address is unreachable although some node could serve it;
+- MetalLB's failover (docs/failover.md) would have ended an outage more than 2 s earlier;
+- a freed address stays announced, or a Service's IPv4 and IPv6 addresses end up on different nodes;
+- a node in maintenance keeps an address needlessly;
+- a node sends too many ARP frames.
+
+A node counts as able to serve at most 3 s after its speaker has read the API, even if that speaker
+never becomes ready.
 """
 
 import traceback

@@ -209,11 +209,10 @@ def test_a_second_answerer_fails_a_measurement():
 
 
 @pytest.mark.long
-def test_the_long_measurements_run_in_a_short_form(tmp_path):
-    results = tmp_path / "results.json"
-    words = ["--quick", "--only=steady-freeze", f"--results={results}", f"--page={tmp_path / 'no'}"]
-    argv = [sys.executable, "-m", "bench.failover", *words]
+def test_steadiness_counts_each_freeze():
+    words = ["--fault=freeze", "--samples=1", "--failover-profile=fast", "--output=json"]
+    argv = [sys.executable, "-m", "ferrolb", "lab", "measure", "steadiness", *words]
     done = subprocess.run(argv, capture_output=True, text=True, check=False, timeout=300)
     assert done.returncode == 0, done.stderr
-    (report,) = json.loads(results.read_text())["steady-freeze"]
+    report = json.loads(done.stdout)
     assert report["samples"] + report["late"] == 1

@@ -1,4 +1,9 @@
-"""Owners that leave in order: for how long no node answers, and for how long two do."""
+"""Owners that leave in order: for how long no node answers, and for how long two do.
+
+The `drain` measurement also sends a UDP request every millisecond. A request is *late* if its
+answer takes over 1 s, and *lost* if no answer comes within 8 s. Requests that overflow a Pod's
+receive buffer are counted separately. To avoid overflows, set `net.core.rmem_max` to 4 MiB.
+"""
 
 from __future__ import annotations
 

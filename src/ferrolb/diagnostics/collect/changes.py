@@ -82,13 +82,13 @@ async def read_change(survey: Survey, intent: Intent) -> Change:
     own = survey.snapshot().installation.namespace
     usual = intent.namespace or (survey.client.namespace if survey.client else "") or "default"
     deleted = [
-        _placed(
+        _with_namespace(
             target, (intent.namespace or own) if PLANNED[target.kind].group == _GROUP else usual
         )
         for target in intent.deleted
     ]
     applied = [
-        (_placed(Target.of(text_at(obj, "kind"), obj), usual), obj)
+        (_with_namespace(Target.of(text_at(obj, "kind"), obj), usual), obj)
         for obj in intent.applied
         if _is_planned(obj)
     ]
@@ -156,7 +156,7 @@ def _is_planned(obj: JsonObject) -> bool:
     return resource is not None and resource.group == text_at(obj, "apiVersion").rpartition("/")[0]
 
 
-def _placed(target: Target, namespace: str) -> Target:
+def _with_namespace(target: Target, namespace: str) -> Target:
     is_namespaced = PLANNED[target.kind].namespaced
     return target._replace(namespace=(target.namespace or namespace) if is_namespaced else "")
 
@@ -268,16 +268,16 @@ class _Draft:
             content = plan.complete_service(
                 live, content, families=self._families, serial=len(self._steps)
             )
-            service = kube.service_from(kube.decode_service(_encoded(content)))
+            service = kube.service_from(kube.decode_service(_encode_json(content)))
             selectors = [object_at(version, "spec", "selector") for version in (live, content)]
             if service.is_load_balancer and selectors[0] != selectors[1]:
                 self._reselected.append(service.key)
             return Step(target, content, service=service)
         if resource is kube.NODES:
-            node = kube.node_from(kube.decode_node(_encoded(content)), now=self._snapshot.now)
+            node = kube.node_from(kube.decode_node(_encode_json(content)), now=self._snapshot.now)
             return Step(target, content, node=node)
         check = kube.decode_endpoint_slice if resource is kube.ENDPOINT_SLICES else kube.decode_raw
-        check(_encoded(content))
+        check(_encode_json(content))
         return Step(target, content)
 
     def _with_family_default(self, peer: JsonObject) -> JsonObject:
@@ -328,10 +328,10 @@ class _Draft:
             key: [] for key in self._snapshot.endpoints
         }
         for content in self._stored["EndpointSlice"].values():
-            if key := (endpoint_slice := kube.decode_endpoint_slice(_encoded(content))).key:
+            if key := (endpoint_slice := kube.decode_endpoint_slice(_encode_json(content))).key:
                 slices.setdefault(key, []).append(endpoint_slice)
         return {key: kube.endpoints_from(own_slices) for key, own_slices in slices.items()}
 
 
-def _encoded(content: JsonObject) -> bytes:
+def _encode_json(content: JsonObject) -> bytes:
     return json.dumps(content).encode()

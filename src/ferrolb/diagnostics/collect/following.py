@@ -58,7 +58,7 @@ async def follow_answers(
                 # a starting API server refuses requests until it has read the roles
                 if not has_answered or error.code in {"notWatchable", "unauthorized"}:
                     raise
-                answer = outage = outage or _not_known(error)
+                answer = outage = outage or _unknown_answer(error)
             took_s = clock() - began
             yield answer
             if outage is None:
@@ -82,6 +82,6 @@ async def _wait_for_change(source: LiveSource, took_s: float) -> None:
     await asyncio.sleep(max(_SETTLE_S, took_s))
 
 
-def _not_known(error: SurveyError) -> Answer:
+def _unknown_answer(error: SurveyError) -> Answer:
     since = f"everything, since {datetime.now(UTC):%H:%M:%S} UTC"
     return Answer(severity=Severity.UNKNOWN, code=error.code, verdict=str(error), unknown=(since,))

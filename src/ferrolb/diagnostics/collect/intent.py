@@ -118,7 +118,7 @@ def read_applied(
     inputs = {
         _label(argument): _contents(argument, is_recursive=is_recursive) for argument in files
     }
-    inputs |= {argument: _built(Path(argument)) for argument in kustomizations}
+    inputs |= {argument: _build_kustomization(Path(argument)) for argument in kustomizations}
     contents: dict[str, list[tuple[str, bytes]]] = {name: [] for name in inputs}
     size = 0
     for name, parts in inputs.items():
@@ -129,7 +129,7 @@ def read_applied(
                 raise too_large("The input", MAX_INPUT_BYTES)
     objects = []
     for name, input_files in contents.items():
-        found = [obj for file, data in input_files for obj in _checked(data, file)]
+        found = [obj for file, data in input_files for obj in _parse_and_check(data, file)]
         if not found:
             raise SurveyError("badFile", f"{name} has no Kubernetes objects.")
         objects += found
@@ -150,9 +150,9 @@ def _contents(name: str, *, is_recursive: bool) -> Iterator[tuple[str, bytes]]:
         text = "A plan fetches no URL: pipe the file into `ferrolb plan -f -`."
         raise SurveyError("badArgument", text)
     elif path.name in _KUSTOMIZATIONS and os.path.isfile(path):  # noqa: PTH113
-        yield from _built(path.parent)
+        yield from _build_kustomization(path.parent)
     elif any(os.path.isfile(path / file_name) for file_name in _KUSTOMIZATIONS):  # noqa: PTH113
-        yield from _built(path)
+        yield from _build_kustomization(path)
     elif os.path.isdir(path):  # noqa: PTH112
         for file in sorted(path.rglob("*") if is_recursive else path.glob("*")):
             if file.suffix in _SUFFIXES and file.is_file():
@@ -161,12 +161,12 @@ def _contents(name: str, *, is_recursive: bool) -> Iterator[tuple[str, bytes]]:
         yield name, read_file(path)
 
 
-def _built(path: Path) -> Iterator[tuple[str, bytes]]:
+def _build_kustomization(path: Path) -> Iterator[tuple[str, bytes]]:
     folder = path.parent if path.name in _KUSTOMIZATIONS else path
     yield f"The kustomization {folder}", build_kustomization(folder)
 
 
-def _checked(data: bytes, file: str) -> list[JsonObject]:
+def _parse_and_check(data: bytes, file: str) -> list[JsonObject]:
     objects = parse_documents(data, file, is_typed=True)
     for number, obj in enumerate(objects, start=1):
         if problem := _problem(obj):

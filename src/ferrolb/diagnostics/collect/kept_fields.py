@@ -28,7 +28,7 @@ def only(whole: str = "", /, **parts: Filter) -> Filter:
     `whole` is a space-separated list of fields to keep unchanged. Each keyword argument names
     another field, and gives the filter for its value.
     """
-    filters = dict.fromkeys(whole.split(), _unchanged) | parts
+    filters = dict.fromkeys(whole.split(), _keep_value) | parts
 
     def keep(value: Json) -> Json:
         if isinstance(value, list):
@@ -41,7 +41,7 @@ def only(whole: str = "", /, **parts: Filter) -> Filter:
     return keep
 
 
-def _unchanged(value: Json) -> Json:
+def _keep_value(value: Json) -> Json:
     return value
 
 
@@ -49,7 +49,7 @@ def _presence(value: Json) -> Json:
     return REMOVED if text_at(value).strip() else None
 
 
-def _items(is_kept: Callable[[Json], object], keep: Filter = _unchanged) -> Filter:
+def _items(is_kept: Callable[[Json], object], keep: Filter = _keep_value) -> Filter:
     """Return a filter that archives only the wanted items of a JSON list."""
     return lambda items: [keep(item) for item in array_at(items) if is_kept(item)]
 
@@ -94,7 +94,7 @@ def _may_be_program(subject: Json) -> bool:
     return kind == "ServiceAccount" or name.startswith("system:")
 
 
-def _nested(path: str, keep: Filter) -> Filter:
+def _keep_at_path(path: str, keep: Filter) -> Filter:
     """Return a filter that archives only the JSON field at a dotted path, such as `a.b`."""
     for name in reversed(path.split(".")):
         keep = only(**{name: keep})
@@ -108,7 +108,7 @@ METADATA: Final = only(
 """The metadata kept of every object. `Redactor` chooses labels and annotations."""
 
 STATUS_WRITERS: Final = only(
-    "manager subresource time", fieldsV1=_nested("f:status.f:loadBalancer.f:ingress", only())
+    "manager subresource time", fieldsV1=_keep_at_path("f:status.f:loadBalancer.f:ingress", only())
 )
 """The filter for a Service's `managedFields`: it keeps who has written the addresses."""
 
@@ -157,12 +157,12 @@ _OTHER_CONTAINER: Final = only(
         only("name", value=_matches("^true$")),
     ),
     args=_items(lambda word: word == "--run-router=true"),
-    readinessProbe=_nested("exec.command", _items(lambda word: word == "-bird-ready")),
+    readinessProbe=_keep_at_path("exec.command", _items(lambda word: word == "-bird-ready")),
 )
 """The filter for other products' containers. It keeps what identifies ServiceLB, kube-vip,
 MetalLB's operator, kube-router and Calico."""
 
-_OTHER_WORKLOAD: Final = _nested(
+_OTHER_WORKLOAD: Final = _keep_at_path(
     "spec.template.spec", only("hostNetwork", containers=_OTHER_CONTAINER)
 )
 
@@ -219,7 +219,7 @@ BY_KIND: Final[dict[str, Filter]] = {
             clientConfig=only(service=only("namespace name path"), url=_webhook_path),
         )
     ),
-    "PrometheusRule": _nested(
+    "PrometheusRule": _keep_at_path(
         "spec.groups.rules", _items(lambda rule: "metallb" in text_at(rule, "expr"), only("expr"))
     ),
     "FRRConfiguration": only(
@@ -229,7 +229,7 @@ BY_KIND: Final[dict[str, Filter]] = {
             raw=only(rawConfig=_presence),
         )
     ),
-    "CustomResourceDefinition": _nested(
+    "CustomResourceDefinition": _keep_at_path(
         "spec.versions.schema.openAPIV3Schema.properties.spec.properties",
         only(myASN=only("format"), peerASN=only("format")),
     ),

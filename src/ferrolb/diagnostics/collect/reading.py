@@ -367,7 +367,7 @@ class Survey:
             self._snapshot,
             layer2={
                 **self._snapshot.layer2,
-                **_by_service([status_object for status_object, _ in layer2]),
+                **_statuses_by_service([status_object for status_object, _ in layer2]),
             },
             layer2_addresses={
                 **self._snapshot.layer2_addresses,
@@ -390,7 +390,7 @@ class Survey:
                     if (found := status_object.labels) and found.election_key
                 },
             },
-            bgp={**self._snapshot.bgp, **_by_service(bgp)},
+            bgp={**self._snapshot.bgp, **_statuses_by_service(bgp)},
         )
 
     async def read_objects(self, resource: kube.Resource, query: Query = _ALL) -> list[JsonObject]:
@@ -498,7 +498,7 @@ def _decode_pod(data: msgspec.Raw) -> ProgramPod | None:
     return read_program_pod(_decode_object(data), is_running=kube.decode_pod(data).is_at_work)
 
 
-def _by_service(
+def _statuses_by_service(
     objects: list[kube.ServiceStatusObject],
 ) -> dict[ServiceKey, dict[NodeName, tuple[str, ...]]]:
     found: dict[ServiceKey, dict[NodeName, tuple[str, ...]]] = {}

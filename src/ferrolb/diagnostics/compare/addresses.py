@@ -128,12 +128,12 @@ class AddressComparer:
         self._choices.expire(now=now - _LAG_S)
         due, self._due = self._due, set()
         for key in due.union(self._waiting if due else (), filter(None, self._differing)):
-            found = self._with_patience(key, self._compare(key), now)
+            found = self._extend_delay_if_idle(key, self._compare(key), now)
             yield str(key), found
         configuration = self._acceptance.comparison
         if self._obstacle:
             configuration = not_comparable(Subject.CONFIGURATION, self._obstacle)
-        yield _CONTROLLER, self._with_patience(None, configuration, now)
+        yield _CONTROLLER, self._extend_delay_if_idle(None, configuration, now)
 
     def _follow(self, change: _Change) -> Iterator[Compared]:
         key, new = change.key, change.service
@@ -200,7 +200,7 @@ class AddressComparer:
             rule = rule or Rule.NOT_RETRIED
         return address_difference(ours, theirs, rule)
 
-    def _with_patience(
+    def _extend_delay_if_idle(
         self, key: ServiceKey | None, found: Comparison | None, now: float
     ) -> list[Comparison]:
         """Return the comparison as a list, with a longer reporting delay if MetalLB seems idle.

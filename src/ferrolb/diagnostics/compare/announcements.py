@@ -178,8 +178,10 @@ class AnnouncementComparer:
         self._services.add(key)
         if self._obstacle:
             return [not_comparable(Subject.NODE, self._obstacle)]
-        found = self._if_published(Subject.NODE, self._layer2.compare(service, interfaces))
-        found += self._if_published(Subject.ROUTES, self._routes.compare(service, peers))
+        found = self._require_status_objects(
+            Subject.NODE, self._layer2.compare(service, interfaces)
+        )
+        found += self._require_status_objects(Subject.ROUTES, self._routes.compare(service, peers))
         self._due_prefixes.update(self._routes.prefixes_of(key))
         return [
             comparison
@@ -202,7 +204,9 @@ class AnnouncementComparer:
         unknown = not_comparable(Subject.ROUTES, "a node has no readable FRRConfiguration")
         yield "prefixes", [unknown] if is_missing else []
 
-    def _if_published(self, subject: Subject, found: list[Comparison]) -> list[Comparison]:
+    def _require_status_objects(
+        self, subject: Subject, found: list[Comparison]
+    ) -> list[Comparison]:
         kind, since = _STATUSES[subject]
         is_written = subject in self._seen or self._version >= since
         if not found or (is_written and kind not in self._state.snapshot.undefined):

@@ -112,7 +112,7 @@ class Routes:
         plain = {node: by_metallb.decide(node, self._state.bgp(node)) for node in compared}
         self._remember(service.key, plain)
         contest = self._ferrolb.bgp(service, self._state.any_bgp)
-        ours = {node: self._listed(contest, node) for node in compared}
+        ours = {node: self._status_peers(contest, node) for node in compared}
         rules = {
             node: self._find_rule(service, node, plain=plain[node], ours=peers, theirs=theirs)
             for node, peers in sorted(ours.items())
@@ -135,7 +135,7 @@ class Routes:
         """Compare routers, communities and local preference of one prefix."""
         nodes = self._nodes.intersection(shown)
         theirs = {(node, text) for node in nodes for text in shown[node].get(prefix, ())}
-        ours = {(node, text) for node in nodes for text in self._advertised(prefix, node)}
+        ours = {(node, text) for node in nodes for text in self._describe_advertised(prefix, node)}
         if ours == theirs:
             return [same(Subject.ROUTES)] if ours else []
         preferred = {(node, text.rpartition(" ")[0]) for node, text in ours if "localPref" in text}
@@ -169,12 +169,12 @@ class Routes:
         for prefix in self._prefixes[key]:
             self._users.setdefault(prefix, set()).add(key)
 
-    def _listed(self, contest: RouteContest, node: NodeName) -> frozenset[str]:
+    def _status_peers(self, contest: RouteContest, node: NodeName) -> frozenset[str]:
         """Return the peers that FerroLB would put into the ServiceBGPStatus."""
         decision = contest.decide(node, self._state.bgp(node), sessions=self._sessions)
-        return self._delivered(decision, node)
+        return self._receiving_peers(decision, node)
 
-    def _delivered(self, decision: Advertise | Withhold, node: NodeName) -> frozenset[str]:
+    def _receiving_peers(self, decision: Advertise | Withhold, node: NodeName) -> frozenset[str]:
         if isinstance(decision, Withhold):
             return frozenset()
         return deliver(decision, self._peers[node], lambda _peer, _route: None).peers
@@ -194,9 +194,9 @@ class Routes:
         if own != theirs:
             is_shared = all(self._has_same_prefix(service, node, peer) for peer in theirs - own)
             return Rule.SHARED_PREFIX if own < theirs and is_shared else None
-        if ours == self._delivered(plain, node):
+        if ours == self._receiving_peers(plain, node):
             return Rule.PEER_FAMILY
-        if ours != self._listed(self._unshared.bgp(service, self._state.any_bgp), node):
+        if ours != self._status_peers(self._unshared.bgp(service, self._state.any_bgp), node):
             return Rule.SHARERS
         if self._view.nodes[node].is_in_maintenance:
             return Rule.HINDERED_NODE
@@ -225,7 +225,7 @@ class Routes:
     def _routes_to(self, prefix: str, node: NodeName) -> Iterator[_ByPeer]:
         return (self._routes[key].get(node, {}) for key in self._users.get(prefix, ()))
 
-    def _advertised(self, prefix: str, node: NodeName) -> Iterator[str]:
+    def _describe_advertised(self, prefix: str, node: NodeName) -> Iterator[str]:
         peers = self._peers.get(node, {})
         for name, routes in routes_by_peer(self._routes_to(prefix, node), peers.values()).items():
             address, _, vrf = peers[name].endpoint

@@ -62,7 +62,9 @@ def explain_address(
         ]
         answers[key] = explain_service(examination, key, connections=own, ignore=ignore)
     if not answers:
-        return answer_of(_unused(decisions, ip), snapshot, f"No LoadBalancer Service has {ip}:")
+        return answer_of(
+            _unused_address_finding(decisions, ip), snapshot, f"No LoadBalancer Service has {ip}:"
+        )
     first = answers.pop(min(answers, key=lambda key: _soundness(answers[key])))
     others = (Cause("also", answer.verdict, answer.code) for answer in answers.values())
     return replace(first, causes=(*first.causes, *others))
@@ -72,7 +74,7 @@ def _soundness(answer: Answer) -> tuple[bool, bool]:
     return answer.severity is Severity.OK, answer.code == of_answers.WORKS.code
 
 
-def _unused(decisions: Decisions, ip: IPAddress) -> Finding:
+def _unused_address_finding(decisions: Decisions, ip: IPAddress) -> Finding:
     snapshot, pools = decisions.snapshot, decisions.pools.pools
     for service in snapshot.services.values():
         if ip in service.external_ips and (
@@ -90,7 +92,7 @@ def _unused(decisions: Decisions, ip: IPAddress) -> Finding:
     if owners:
         return of_services.ADDRESS_OWNED(owners=owners)
     if (pool := decisions.view.index.pool_of([ip])) is not None:
-        return _unused_in(pools.pools[pool], ip)
+        return _unused_in_pool_finding(pools.pools[pool], ip)
     if withheld := pools.why_withheld([ip]):
         return invalid_pool(decisions, withheld.pool) or of_services.ADDRESS_WITHHELD(
             pool=withheld.pool, why=withheld.why
@@ -98,7 +100,7 @@ def _unused(decisions: Decisions, ip: IPAddress) -> Finding:
     return of_answers.ADDRESS_UNKNOWN()
 
 
-def _unused_in(pool: Pool, ip: IPAddress) -> Finding:
+def _unused_in_pool_finding(pool: Pool, ip: IPAddress) -> Finding:
     if pool.avoid_buggy_ips and is_buggy(ip):
         return of_services.ADDRESS_BUGGY(pool=pool.name)
     if pool.rules.excludes(ip):

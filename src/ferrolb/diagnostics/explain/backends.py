@@ -27,16 +27,18 @@ def about_backends(snapshot: Snapshot, service: Service) -> Iterator[Finding]:
     for port, target in backends.targets.items():
         led = [(pod, to) for pod in backends.pods if (to := pod.target(port.protocol, target))]
         if not led:
-            found = _about_port(of_services.NO_TARGET_PORT, service, backends, port)
+            found = _target_port_finding(of_services.NO_TARGET_PORT, service, backends, port)
             yield found if len(backends.targets) == 1 else found.rated(Severity.WARNING)
         elif all(pod.ports and to not in pod.ports for pod, to in led):
-            yield _about_port(of_services.TARGET_PORT_NOT_DECLARED, service, backends, port)
-        limiting.update(name for pod, to in led for name in _limiting(backends, pod, to))
+            yield _target_port_finding(
+                of_services.TARGET_PORT_NOT_DECLARED, service, backends, port
+            )
+        limiting.update(name for pod, to in led for name in _limiting_policies(backends, pod, to))
     if limiting:
         yield of_services.NETWORK_POLICY(service=service.key, names=sorted(limiting))
 
 
-def _about_port(entry: Entry, service: Service, backends: Backends, port: Port) -> Finding:
+def _target_port_finding(entry: Entry, service: Service, backends: Backends, port: Port) -> Finding:
     """Return a finding about a wrong `targetPort`, with a fix if the Pods offer only one port."""
     declared = sorted({pod_port for pod in backends.pods for pod_port in pod.ports}, key=str)
     ref, fix = kubectl.ref_of(service), ""
@@ -56,7 +58,7 @@ def _about_port(entry: Entry, service: Service, backends: Backends, port: Port) 
     )
 
 
-def _limiting(backends: Backends, pod: Backend, port: Port) -> list[str]:
+def _limiting_policies(backends: Backends, pod: Backend, port: Port) -> list[str]:
     """Return the policies that isolate a Pod, unless one of them opens the port to everybody."""
     isolating = [policy for policy in backends.policies if _isolates(policy, pod)]
     rules = (rule for policy in isolating for rule in array_at(policy, "spec", "ingress"))

@@ -87,18 +87,18 @@ def about_clients(
     for ip in service.external_ips:
         if not isinstance(ip, BadAddress):
             yield segment.unannounced_external_ip(decisions, service, ip)
-    yield from _about_sources(
+    yield from _source_range_findings(
         service, next((connection for connection in connections if connection.error), None)
     )
 
 
 def why_not_connected(service: Service, failed: Connection) -> Finding:
     """Return the finding for a failed connection; it names source ranges if they apply."""
-    *_, found = _about_sources(service, failed)
+    *_, found = _source_range_findings(service, failed)
     return found
 
 
-def _about_sources(service: Service, failed: Connection | None) -> Iterator[Finding]:
+def _source_range_findings(service: Service, failed: Connection | None) -> Iterator[Finding]:
     """Yield findings about a Service's source ranges, and about a failed connection.
 
     The field wins over the annotation. Ranges limit only the clients of their IP family.

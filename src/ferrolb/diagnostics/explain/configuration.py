@@ -111,7 +111,7 @@ def invalid(errors: Iterable[ConfigError], *kinds: str, name: str = "") -> Findi
     for error in errors:
         if error.object.kind in kinds and name in {"", error.object.name}:
             found = of_pools.INVALID(ref=error.object, why=error.line, path=error.path or "it")
-            return _or_delete(found, _rivals(error))
+            return _with_deletion_advice(found, _rivals(error))
     return None
 
 
@@ -120,7 +120,7 @@ def _rivals(error: ConfigError) -> list[ObjectRef]:
     return [ObjectRef(ref.kind, ref.namespace, error.rival)] if error.rival else []
 
 
-def _or_delete(found: Finding, leftovers: Sequence[ObjectRef]) -> Finding:
+def _with_deletion_advice(found: Finding, leftovers: Sequence[ObjectRef]) -> Finding:
     """Add the advice to delete the objects that an invalid one may be meant to replace."""
     if not leftovers:
         return found
@@ -149,14 +149,14 @@ def served_by_earlier(decisions: Decisions, ref: ObjectRef) -> Finding | None:
         return invalid_pool(decisions, ref.name)
     entry = of_pools.EARLIER_NOT_SAVED if unsaved else of_pools.EARLIER_IN_FORCE
     found = entry(ref=ref, nodes=unsaved, why=error.line, path=error.path or "it")
-    return _or_delete(found, _rivals(error))
+    return _with_deletion_advice(found, _rivals(error))
 
 
 def invalid_pool(decisions: Decisions, name: str = "") -> Finding | None:
     """Return a finding if this pool, or any, is invalid; with a correction if that is evident."""
     for error in decisions.pools.errors:
         if error.object.kind in {POOL_KIND, LEGACY_POOL_KIND} and name in {"", error.object.name}:
-            lines = error.path.startswith("spec.addresses") and _repaired(
+            lines = error.path.startswith("spec.addresses") and _corrected_addresses(
                 decisions, error.object.name
             )
             is_served = error.object in decisions.earlier_versions
@@ -170,7 +170,7 @@ def invalid_pool(decisions: Decisions, name: str = "") -> Finding | None:
             )
             overlapped = decisions.pools.leftovers.overlapped.get(PoolName(error.object.name), ())
             in_force = decisions.pools.accepted.pools
-            return _or_delete(found, [ref for ref in in_force if ref.name in overlapped])
+            return _with_deletion_advice(found, [ref for ref in in_force if ref.name in overlapped])
     return None
 
 
@@ -306,7 +306,7 @@ def _strays(snapshot: Snapshot, kind: str) -> list[JsonObject]:
     ]
 
 
-def _repaired(decisions: Decisions, name: str) -> JsonArray:
+def _corrected_addresses(decisions: Decisions, name: str) -> JsonArray:
     """Return corrected `spec.addresses` for an invalid pool, without overlaps; or nothing."""
     written = array_at(decisions.snapshot.find(POOL_KIND, name), "spec", "addresses")
     if len(written) > _MAX_REPAIRED:
@@ -319,7 +319,7 @@ def _repaired(decisions: Decisions, name: str) -> JsonArray:
         # a range that starts elsewhere than written may include the gateway and other hosts
         if not meant or (isinstance(entry, BadEntry) and not _starts_at(line, meant[0])):
             return []
-        free = [part for prefix in meant for part in _without(prefix, taken)]
+        free = [part for prefix in meant for part in _subtract_prefixes(prefix, taken)]
         lines += [line] if free == meant and not isinstance(entry, BadEntry) else _entries(free)
         taken += free
     return lines if lines != written and len(lines) <= _MAX_REPAIRED else []
@@ -337,7 +337,7 @@ def _entries(prefixes: list[IPNetwork]) -> list[str]:
     return [str(prefix) for prefix in prefixes]
 
 
-def _without(prefix: IPNetwork, taken: list[IPNetwork]) -> list[IPNetwork]:
+def _subtract_prefixes(prefix: IPNetwork, taken: list[IPNetwork]) -> list[IPNetwork]:
     common = [
         other for other in taken if other.version == prefix.version and other.overlaps(prefix)
     ]
@@ -345,7 +345,7 @@ def _without(prefix: IPNetwork, taken: list[IPNetwork]) -> list[IPNetwork]:
         return [prefix]
     if any(other.prefixlen <= prefix.prefixlen for other in common):
         return []
-    return [part for half in prefix.subnets() for part in _without(half, common)]
+    return [part for half in prefix.subnets() for part in _subtract_prefixes(half, common)]
 
 
 def _name(obj: JsonObject) -> str:

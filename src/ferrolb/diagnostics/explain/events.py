@@ -65,7 +65,7 @@ def newest_event(snapshot: Snapshot, service: Service, *entries: Entry) -> Findi
     found = [
         event for event in _events_of(snapshot, service) if text_at(event, "reason") in reasons
     ]
-    return _of_service(service, found[-1]) if found else None
+    return _service_event_finding(service, found[-1]) if found else None
 
 
 def last_announcer(snapshot: Snapshot, service: Service) -> str:
@@ -88,7 +88,7 @@ def contested_status(snapshot: Snapshot, service: Service) -> Finding | None:
         event for event in _events_of(snapshot, service) if text_at(event, "reason") in reasons
     ]
     is_standing = found and text_at(found[-1], "reason") == reasons[0]
-    return _of_service(service, found[-1]) if is_standing else None
+    return _service_event_finding(service, found[-1]) if is_standing else None
 
 
 def only_in_events(decisions: Decisions, service: Service) -> Iterator[Finding]:
@@ -101,9 +101,11 @@ def only_in_events(decisions: Decisions, service: Service) -> Iterator[Finding]:
             age = age_s(snapshot, _time(event))
             # the speakers' facts, where there are any, say whether it is still so
             is_problem = not decisions.facts and age is not None and age < _RECENT_S
-            yield _of_service(service, event).rated(Severity.WARNING if is_problem else Severity.OK)
+            yield _service_event_finding(service, event).rated(
+                Severity.WARNING if is_problem else Severity.OK
+            )
         elif is_news and reason not in _RECOMPUTED:
-            yield _of_service(service, event)
+            yield _service_event_finding(service, event)
 
 
 def other_warnings(decisions: Decisions) -> Iterator[Finding]:
@@ -111,16 +113,16 @@ def other_warnings(decisions: Decisions) -> Iterator[Finding]:
     snapshot = decisions.snapshot
     recomputed = _OF_CONFIGURATION if snapshot.unread.keys().isdisjoint(REVIEWED_KINDS) else ()
     newest = {
-        (_about(event), text_at(event, "reason")): event
+        (_involved_object(event), text_at(event, "reason")): event
         for event in sorted(snapshot.objects.get("Event", ()), key=_time)
     }
     for (ref, reason), event in reversed(newest.items()):
         if ref.kind == "Node" and reason in _BY_REASON and Kind.NODE in _BY_REASON[reason].concerns:
-            yield _BY_REASON[reason].with_values({"node": ref.name, **_quoted(event)})
+            yield _BY_REASON[reason].with_values({"node": ref.name, **_event_fields(event)})
         elif text_at(event, "involvedObject", "apiVersion").startswith("metallb.io/") and (
             reason not in recomputed
         ):
-            yield of_events.OBJECT_WARNING.with_values({"ref": ref, **_quoted(event)})
+            yield of_events.OBJECT_WARNING.with_values({"ref": ref, **_event_fields(event)})
 
 
 def last_warning(snapshot: Snapshot, kind: str, name: str = "", *, reason: str = "") -> str:
@@ -128,18 +130,18 @@ def last_warning(snapshot: Snapshot, kind: str, name: str = "", *, reason: str =
     found = (
         event
         for event in snapshot.warnings.get(kind, ())
-        if name in {"", _about(event).name} and reason in {"", text_at(event, "reason")}
+        if name in {"", _involved_object(event).name} and reason in {"", text_at(event, "reason")}
     )
     return text_at(max(found, key=_time, default=None), "message")
 
 
-def _of_service(service: Service, event: JsonObject) -> Finding:
+def _service_event_finding(service: Service, event: JsonObject) -> Finding:
     entry = _BY_REASON.get(text_at(event, "reason"), of_events.OTHER_WARNING)
     fix = kubectl.run("describe", kubectl.ref_of(service))
-    return entry.with_values({"service": service.key, "fix": fix, **_quoted(event)})
+    return entry.with_values({"service": service.key, "fix": fix, **_event_fields(event)})
 
 
-def _quoted(event: JsonObject) -> dict[str, str]:
+def _event_fields(event: JsonObject) -> dict[str, str]:
     return {
         "reason": text_at(event, "reason"),
         "message": text_at(event, "message"),
@@ -157,7 +159,7 @@ def _events_of(snapshot: Snapshot, service: Service) -> list[JsonObject]:
     return sorted(found, key=_time)
 
 
-def _about(event: JsonObject) -> ObjectRef:
+def _involved_object(event: JsonObject) -> ObjectRef:
     about = object_at(event, "involvedObject")
     return ObjectRef(text_at(about, "kind"), text_at(about, "namespace"), text_at(about, "name"))
 

@@ -151,12 +151,12 @@ def no_node(
         found = of_nodes.NO_LOCAL_ENDPOINTS.with_values(found.values)
     else:
         is_only_cause = counts.keys() <= {code, of_nodes.NOT_SELECTED.code}
-        found = _for_all(decisions, found, nodes, is_only_cause=is_only_cause)
+        found = _extend_to_nodes(decisions, found, nodes, is_only_cause=is_only_cause)
         found = found.after(f"no node may announce it: on {name_some(nodes)}")
     return replace(found, causes=by_nodes(excluded)) if len(counts) > 1 else found
 
 
-def _for_all(
+def _extend_to_nodes(
     decisions: Decisions, found: Finding, nodes: list[NodeName], *, is_only_cause: bool
 ) -> Finding:
     """Extend a finding on why one node may not announce, so that its fix covers all `nodes`.

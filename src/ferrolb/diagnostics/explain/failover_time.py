@@ -47,18 +47,18 @@ def needless_moves(decisions: Decisions) -> list[NeedlessMoveFacts]:
 def needless_failovers(decisions: Decisions) -> list[Finding]:
     """Return a finding for the longest silence of each node."""
     longest = {move.node: move for move in needless_moves(decisions)}
-    return [_as_finding(decisions, longest[node]) for node in sorted(longest)]
+    return [_move_finding(decisions, longest[node]) for node in sorted(longest)]
 
 
 def moved_needlessly(decisions: Decisions, service: Service) -> Finding | None:
     """Return a remark if a Service's address has moved needlessly, wherever it is now."""
     for move in reversed(needless_moves(decisions)):
         if any(str(ip) in move.addresses for ip in service.addresses_in_status):
-            return _as_finding(decisions, move).rated(Severity.OK)
+            return _move_finding(decisions, move).rated(Severity.OK)
     return None
 
 
-def _as_finding(decisions: Decisions, move: NeedlessMoveFacts) -> Finding:
+def _move_finding(decisions: Decisions, move: NeedlessMoveFacts) -> Finding:
     node = NodeName(move.node)
     facts = decisions.facts.get(node)
     source = facts.gossip.failover_time_source if facts and facts.gossip else ""

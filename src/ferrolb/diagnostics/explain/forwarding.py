@@ -55,13 +55,13 @@ def not_serving(
         if fault.stage is FaultStage.RECOVERING:
             return of_nodes.RECOVERING(node=node)
         if fault.is_confirmed and not _has_own_finding(decisions, node, fault):
-            common = _common_to_most(decisions, fault)
+            common = _describe_majority_failure(decisions, fault)
             entry = of_nodes.MOST_NOT_SERVING if common else of_nodes.NOT_SERVING
             return entry(node=node, symptom=symptom_of(fault), cure=cure_of(fault), common=common)
     return None
 
 
-def _common_to_most(decisions: Decisions, fault: Fault) -> str:
+def _describe_majority_failure(decisions: Decisions, fault: Fault) -> str:
     """Return what the failing nodes have in common, if they are over half of the candidates."""
     if fault.stage is not FaultStage.REPORTED:
         return ""
@@ -144,11 +144,11 @@ def _candidates(
         homes = endpoints.nodes if endpoints and service.is_local else None
         if (kind := (pool, eligibility.eligible, homes, failing)) not in seen:
             seen.add(kind)
-            nodes = eligibility.eligible.union(_routing(decisions, service, pool))
+            nodes = eligibility.eligible.union(_routing_nodes(decisions, service, pool))
             yield from ((pool, n, n in failing) for n in nodes if homes is None or n in homes)
 
 
-def _routing(decisions: Decisions, service: Service, pool: PoolName) -> Iterator[NodeName]:
+def _routing_nodes(decisions: Decisions, service: Service, pool: PoolName) -> Iterator[NodeName]:
     view = decisions.view
     if pool in view.routed_pools and (bgp := decisions.any_bgp):
         peers = [*bgp.peers, *bgp.other_peers]

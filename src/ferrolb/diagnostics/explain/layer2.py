@@ -92,8 +92,8 @@ class Layer2:
         leader = elected.verdict.leader
         decision = elected if leader is None else self._decide(leader)
         if leader is None or isinstance(decision, Withhold):
-            return Announcement(problem=self._ruled_out(decision), is_ruled_out=True)
-        nodes = self._observed(leader)
+            return Announcement(problem=self._no_candidate_finding(decision), is_ruled_out=True)
+        nodes = self._observed_announcers(leader)
         node = leader if leader in nodes or not nodes else nodes[0]
         facts = self._decisions.facts.get(node)
         causes = list(segment.questions(facts, self._ips)) if facts else []
@@ -103,7 +103,7 @@ class Layer2:
         if successors[1:] and decision.verdict.placing:
             following = "the node with the fewest addresses"
         causes.append(Cause("next", f"{following}, if {node} fails"))
-        passed_over = (self._unfit(node) for node in successors)
+        passed_over = (self._fitness_finding(node) for node in successors)
         causes += [finding.as_cause("passed over") for finding in passed_over if finding][
             :_MAX_PASSED_OVER
         ]
@@ -125,7 +125,7 @@ class Layer2:
     def _decide(self, node: NodeName) -> Announce | Withhold:
         return self._contest.decide(node, owner=self._holder)
 
-    def _unfit(self, node: NodeName) -> Finding | None:
+    def _fitness_finding(self, node: NodeName) -> Finding | None:
         """Return a finding if a node does not serve the Service, or still starts up."""
         eligibility = self._decisions.view.eligibility(self._selecting)
         if failed := failed_interfaces(self._service, self._ips, eligibility).get(node):
@@ -146,7 +146,7 @@ class Layer2:
             or any(texts.is_about_resource(line, "servicel2statuses") for line in missing)
         )
 
-    def _observed(self, leader: NodeName) -> tuple[NodeName, ...]:
+    def _observed_announcers(self, leader: NodeName) -> tuple[NodeName, ...]:
         nodes = set(self._decisions.reporting(self._service))
         if not nodes and not self._has_status(leader):
             nodes = {NodeName(last_announcer(self._snapshot, self._service))}
@@ -154,7 +154,7 @@ class Layer2:
             sorted(node for node in nodes if node and not speaker_problem(self._decisions, node))
         )
 
-    def _ruled_out(self, decision: Announce | Withhold) -> Finding:
+    def _no_candidate_finding(self, decision: Announce | Withhold) -> Finding:
         if not self._selecting:
             view = self._decisions.view
             errors = self._decisions.advertisements.errors
@@ -179,10 +179,12 @@ class Layer2:
                 name=name,
                 fix=kubectl.patch_spec(self._ref(name), {"serviceSelectors": None}),
             )
-        excluded = {verdict.node: self._excluded(verdict) for verdict in decision.verdict.excluded}
+        excluded = {
+            verdict.node: self._exclusion_finding(verdict) for verdict in decision.verdict.excluded
+        }
         return exclusions.no_node(self._decisions, excluded, self._endpoints.nodes)
 
-    def _excluded(self, verdict: NodeVerdict) -> Finding:
+    def _exclusion_finding(self, verdict: NodeVerdict) -> Finding:
         if verdict.rule is NodeRule.OTHER_NODES_ADDRESS:
             home = self._decisions.view.node_having(self._ips)
             return of_nodes.OTHER_NODES_ADDRESS(node=verdict.node, home=home)
@@ -215,17 +217,17 @@ class Layer2:
         yield segment.blocked_gossip(decisions, [leader])
         yield segment.other_host(decisions, self._ips)
         if not nodes:
-            yield self._silent(leader)
+            yield self._silent_leader_finding(leader)
         if len(nodes) > 1:
             port = self._snapshot.installation.gossip_port
             yield of_layer2.SEVERAL_ANNOUNCERS(
                 service=self._service.key, node=list(nodes), port=port
             )
         if facts and leader in nodes:
-            yield from (self._unheard(facts, ip, decision.interfaces) for ip in self._ips)
-        yield self._unfit(leader)
+            yield from (self._interface_finding(facts, ip, decision.interfaces) for ip in self._ips)
+        yield self._fitness_finding(leader)
 
-    def _silent(self, leader: NodeName) -> Finding:
+    def _silent_leader_finding(self, leader: NodeName) -> Finding:
         snapshot = self._snapshot
         if found := speaker_complaint(snapshot, leader):
             return found.after(f"on the elected node {leader}")
@@ -239,7 +241,9 @@ class Layer2:
             node=leader, fix=list_pods(snapshot)
         )
 
-    def _unheard(self, facts: NodeFacts, ip: IPAddress, rule: InterfaceRule) -> Finding | None:
+    def _interface_finding(
+        self, facts: NodeFacts, ip: IPAddress, rule: InterfaceRule
+    ) -> Finding | None:
         """Return a finding if a node's interfaces explain why it answers no ARP or NDP for `ip`."""
         asked = facts.questions_for(ip)
         if "interfaces" in facts.truncated:
@@ -251,7 +255,9 @@ class Layer2:
         ):
             return None
         if not inside:
-            return None if asked is None or asked.asked else self._outside(facts, ip)
+            return (
+                None if asked is None or asked.asked else self._outside_subnets_finding(facts, ip)
+            )
         name, named = (
             inside[0].name,
             {interface.name for interface in facts.interfaces if rule.admits(interface.name)},
@@ -265,7 +271,7 @@ class Layer2:
         ref, fix = self._add_interfaces(facts, ip)
         return of_layer2.WRONG_INTERFACE(node=facts.node, name=name, ref=ref, fix=fix)
 
-    def _outside(self, facts: NodeFacts, ip: IPAddress) -> Finding | None:
+    def _outside_subnets_finding(self, facts: NodeFacts, ip: IPAddress) -> Finding | None:
         decisions, pools = self._decisions, self._decisions.pools.pools.pools
         protocol = "ARP" if ip.version == 4 else "NDP"
         causes = [

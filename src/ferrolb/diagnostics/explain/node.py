@@ -32,7 +32,10 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
         return not_found("node", name, snapshot.nodes)
     if found := node_obstacle(decisions, name):
         absent = segment.standing_in(decisions).get(name)
-        going_on = [*([absent.as_cause()] if absent else ()), *_continued(decisions, name)]
+        going_on = [
+            *([absent.as_cause()] if absent else ()),
+            *_traffic_for_other_nodes(decisions, name),
+        ]
         return answer_of(found, snapshot, f"Node {name} announces nothing:", going_on)
     sessions = [session_state(decisions, name, peer) for peer in decisions.bgp(name).peers]
     problems = [
@@ -45,7 +48,7 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
     if facts := decisions.facts.get(name):
         lines.append(Cause("speaker", f"{facts.version}, since {time_of(facts.started)}"))
         lines += failover_line(facts)
-        lines += _continued(decisions, name)
+        lines += _traffic_for_other_nodes(decisions, name)
         lines += [
             Cause(interface.name, name_some(interface.subnets))
             for interface in facts.interfaces
@@ -74,7 +77,7 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
     )
 
 
-def _continued(decisions: Decisions, name: NodeName) -> Iterator[Cause]:
+def _traffic_for_other_nodes(decisions: Decisions, name: NodeName) -> Iterator[Cause]:
     """Yield the lines of `ferrolb explain node` about traffic for other nodes' addresses.
 
     They name the nodes with an absent speaker for which this node answers ARP and NDP, and count

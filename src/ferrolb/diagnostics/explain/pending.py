@@ -130,7 +130,7 @@ def why_pending(decisions: Decisions, service: Service) -> Finding:
         return reported_refusal(snapshot, service)
     outcome = decisions.assigner.decide(service)
     if outcome.verdict.reason is Reason.NO_POOLS:
-        return _no_pools(decisions)
+        return _no_pools_finding(decisions)
     ignored = list(requests.ignored_requests(decisions, service, outcome))
     if found := controller_problem(decisions):
         return found
@@ -138,8 +138,12 @@ def why_pending(decisions: Decisions, service: Service) -> Finding:
         # MetalLB refuses what FerroLB tolerates: an unknown pool name, one invalid pool of several
         stricter = (*ignored, invalid_pool(decisions)) if snapshot.installation.is_metallb else ()
         found = next(filter(None, stricter), None)
-        return found.rated(Severity.ERROR) if found else _not_written(snapshot, service, outcome)
-    found = _reservation_refused(decisions, service, outcome) or refusal(
+        return (
+            found.rated(Severity.ERROR)
+            if found
+            else _unwritten_status_finding(snapshot, service, outcome)
+        )
+    found = _reservation_finding(decisions, service, outcome) or refusal(
         decisions, service, outcome
     )
     is_guess = found.code == Reason.NO_FREE_ADDRESS and not snapshot.has_all_services
@@ -157,7 +161,7 @@ def refusal(decisions: Decisions, service: Service, outcome: Outcome) -> Finding
     pools = [verdict for verdict in outcome.verdict.pools if verdict.reason in POOL_REASONS]
     match reason:
         case Reason.NO_POOLS:
-            return _no_pools(decisions)
+            return _no_pools_finding(decisions)
         case Reason.BAD_REQUEST:
             return requests.bad_request(decisions, service, outcome)
         case Reason.NOT_IN_POOL:
@@ -169,7 +173,7 @@ def refusal(decisions: Decisions, service: Service, outcome: Outcome) -> Finding
         case Reason.NOT_ENOUGH_CLUSTER_IPS:
             return of_services.ONE_CLUSTER_IP(service=service.key, fix=_prefer_dual(service))
         case _ if pools and not (is_named and reason is Reason.EXCLUDED):
-            return _no_suitable_pool(decisions, service, pools)
+            return _no_suitable_pool_finding(decisions, service, pools)
         case _:
             return DECIDED.get(reason, of_services.NO_SUITABLE_POOL)(
                 service=service.key,
@@ -178,7 +182,7 @@ def refusal(decisions: Decisions, service: Service, outcome: Outcome) -> Finding
             )
 
 
-def _reservation_refused(
+def _reservation_finding(
     decisions: Decisions, service: Service, outcome: Outcome
 ) -> Finding | None:
     """Return why a Service does not get its reserved addresses, if it waits for those."""
@@ -195,7 +199,7 @@ def _reservation_refused(
         if any(ip in requested.reserved for ip in other.addresses_in_status)
     ]
     is_held = holders and verdict.reason in _SHARING
-    return of_services.RESERVATION_REFUSED.under(_reported(verdict.reason))(
+    return of_services.RESERVATION_REFUSED.under(_entry_for_reason(verdict.reason))(
         service=service.key,
         pool=pool,
         ref=kubectl.own_ref(decisions.snapshot, POOL_KIND, pool),
@@ -212,18 +216,18 @@ def reported_refusal(snapshot: Snapshot, service: Service) -> Finding:
     )
     if (condition := snapshot.refusals.get(service.key)) is None:
         return event or of_answers.CAUSE_UNKNOWN()
-    return _reported(condition.reason)(
+    return _entry_for_reason(condition.reason)(
         service=service.key,
         message=refusal_text(condition.reason) or condition.message,
         causes=[event.as_cause("event")] if event else [],
     )
 
 
-def _reported(reason: str) -> Entry:
+def _entry_for_reason(reason: str) -> Entry:
     return REPORTED.get(reason, REPORTED[Reason.NO_SUITABLE_POOL])
 
 
-def _not_written(snapshot: Snapshot, service: Service, outcome: Outcome) -> Finding:
+def _unwritten_status_finding(snapshot: Snapshot, service: Service, outcome: Outcome) -> Finding:
     if "Service" in snapshot.unread:
         return reported_refusal(snapshot, service)
     if snapshot.installation.is_metallb:
@@ -241,7 +245,7 @@ def _not_written(snapshot: Snapshot, service: Service, outcome: Outcome) -> Find
     )
 
 
-def _no_pools(decisions: Decisions) -> Finding:
+def _no_pools_finding(decisions: Decisions) -> Finding:
     snapshot = decisions.snapshot
     if POOL_KIND in snapshot.undefined:
         return of_programs.NO_POOL_DEFINITION()
@@ -256,11 +260,11 @@ def _no_pools(decisions: Decisions) -> Finding:
     )
 
 
-def _no_suitable_pool(
+def _no_suitable_pool_finding(
     decisions: Decisions, service: Service, verdicts: list[PoolVerdict]
 ) -> Finding:
     snapshot, pools = decisions.snapshot, decisions.pools.pools.pools
-    verdicts = sorted(verdicts, key=partial(_how_unlikely, decisions, service))
+    verdicts = sorted(verdicts, key=partial(_pool_sort_key, decisions, service))
     first = verdicts[0]
     invalid = invalid_pool(decisions, first.pool)
     if invalid and first.pool in decisions.pools.pools.invalid:
@@ -294,7 +298,7 @@ def _no_suitable_pool(
         entry = of_pools.RESERVED_FOR_MISSING if missing else of_pools.RESERVED
         listed: Json = [*reserved_namespaces(snapshot, first.pool), service.key.namespace]
         fix = kubectl.patch_spec(ref, {"serviceAllocation": {"namespaces": listed}})
-    return entry.under(_reported(first.reason))(
+    return entry.under(_entry_for_reason(first.reason))(
         pool=first.pool,
         ref=ref,
         fix=fix,
@@ -325,7 +329,7 @@ def _unreadable_bans(decisions: Decisions, pool: Pool) -> str:
     )
 
 
-def _how_unlikely(
+def _pool_sort_key(
     decisions: Decisions, service: Service, verdict: PoolVerdict
 ) -> tuple[float, int]:
     """Return a key that sorts first the pool that the Service was most likely meant to use."""

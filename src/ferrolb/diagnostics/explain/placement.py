@@ -36,7 +36,9 @@ def examine_layer2(
         for ip in part.addresses
     }
     if len(parts) == 1 or all(announcement.is_ruled_out for announcement in announcements):
-        problem = announcements[0].problem or _not_in_force(decisions, parts[0].service, pool)
+        problem = announcements[0].problem or _ignored_placement_finding(
+            decisions, parts[0].service, pool
+        )
         return replace(announcements[0], problem=problem, places=places)
     names = [" and ".join(map(str, part.addresses)) for part in parts]
     problems = [
@@ -74,7 +76,9 @@ def _holders(decisions: Decisions, parts: Sequence[Contest]) -> list[NodeName | 
     return [node or settled.get(ip) for ip, node in holders.items()]
 
 
-def _not_in_force(decisions: Decisions, service: Service, pool: PoolName) -> Finding | None:
+def _ignored_placement_finding(
+    decisions: Decisions, service: Service, pool: PoolName
+) -> Finding | None:
     view, ips = decisions.view, addresses_of(service)
     selecting = view.advertisements_for(service, pool)
     if Rules.PLACEMENT in view.rules:

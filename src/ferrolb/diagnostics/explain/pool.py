@@ -57,7 +57,7 @@ def explain_pool(examination: Examination, name: PoolName) -> Answer:
     problems = [
         finding
         for finding in (
-            _unannounced(decisions, name),
+            _unannounced_finding(decisions, name),
             controller_problem(decisions),
             webhook,
             routed_inside_subnet(decisions, name),
@@ -77,7 +77,7 @@ def explain_pool(examination: Examination, name: PoolName) -> Answer:
     return answer_of(problems[0], snapshot, f"Pool {quote(name)} is valid, but", more)
 
 
-def _unannounced(decisions: Decisions, name: PoolName) -> Finding | None:
+def _unannounced_finding(decisions: Decisions, name: PoolName) -> Finding | None:
     view = decisions.view
     if not is_advertised(decisions, name):
         return None if decisions.only_assigns else unadvertised(decisions, name)

@@ -71,7 +71,7 @@ class ProbeReports:
         homes = homes_of(endpoints, is_local=service.is_local)
         forwarding: set[NodeName] = set()
         silent = self._silent[destination].intersection(nodes) - self._answered[destination]
-        controls = self._answering(destination)
+        controls = self._answering_nodes(destination)
         for node in nodes:
             path = path_through(node, homes, is_local=service.is_local)
             lanes = [
@@ -93,18 +93,20 @@ class ProbeReports:
         if silent and self._shuts_out_probers(service, ip):
             silent.clear()
         return ProbeEvidence(
-            answering=frozenset(self._answering(destination)),
+            answering=frozenset(self._answering_nodes(destination)),
             forwarding=frozenset(forwarding),
             silent=frozenset(silent),
             controls=frozenset(controls - silent),
         )
 
-    def _answering(self, destination: tuple[str, int]) -> set[NodeName]:
+    def _answering_nodes(self, destination: tuple[str, int]) -> set[NodeName]:
         return self._answered[destination] - self._silent[destination]
 
     def _controls_of(self, lanes: Iterable[LaneFacts]) -> set[NodeName]:
         """Return the nodes through which the silent Services of these lanes answer."""
-        return {node for lane in lanes for each in lane.silent for node in self._answering(each)}
+        return {
+            node for lane in lanes for each in lane.silent for node in self._answering_nodes(each)
+        }
 
     def _shuts_out_probers(self, service: Service, ip: IPAddress) -> bool:
         return any(

@@ -60,7 +60,7 @@ def controller_problem(decisions: Decisions) -> Finding | None:
             fix=_grant_status(snapshot), causes=[Cause("its role", lines[0])]
         )
     if pods and not any(pod.is_ready for pod in pods):
-        return controller_lacks_right(snapshot) or _of_pod(
+        return controller_lacks_right(snapshot) or _pod_finding(
             snapshot, pods[-1], of_programs.CONTROLLER_NOT_READY
         )
     return None
@@ -100,9 +100,9 @@ def speaker_problem(decisions: Decisions, node: NodeName) -> Finding | None:
             fix = kubectl.run("describe", ObjectRef("Node", "", node))
             return of_programs.NODE_DOWN(node=node, fix=fix)
         if not (pod.is_running or node in decisions.faults):
-            return _of_pod(snapshot, pod, of_programs.SPEAKER_STOPPED)
+            return _pod_finding(snapshot, pod, of_programs.SPEAKER_STOPPED)
         return (
-            _of_pod(snapshot, pod, of_programs.SPEAKER_SILENT)
+            _pod_finding(snapshot, pod, of_programs.SPEAKER_SILENT)
             if node in decisions.gaps.silent
             else None
         )
@@ -139,7 +139,9 @@ def speaker_complaint(
         return of_programs.SPEAKER_LACKS_RIGHT(node=node, message=lines[0])
     pod = snapshot.installation.speakers.get(node)
     return (
-        _of_pod(snapshot, pod, of_programs.SPEAKER_NOT_READY) if pod and not pod.is_ready else None
+        _pod_finding(snapshot, pod, of_programs.SPEAKER_NOT_READY)
+        if pod and not pod.is_ready
+        else None
     )
 
 
@@ -171,10 +173,13 @@ def program_remarks(decisions: Decisions) -> Iterator[Finding]:
     )
     yield from filter(
         None,
-        (_restarted(pod, of_programs.CONTROLLER_RESTARTED) for pod in installation.controllers),
+        (
+            _restart_finding(pod, of_programs.CONTROLLER_RESTARTED)
+            for pod in installation.controllers
+        ),
     )
     yield from on_nodes(
-        (node, _restarted(pod, of_programs.RESTARTED))
+        (node, _restart_finding(pod, of_programs.RESTARTED))
         for node, pod in installation.speakers.items()
     )
 
@@ -196,7 +201,7 @@ def _speaker_remark(
     return of_programs.BGP_REMARK(node=node, message=message)
 
 
-def _restarted(pod: ProgramPod, entry: Entry) -> Finding | None:
+def _restart_finding(pod: ProgramPod, entry: Entry) -> Finding | None:
     if not (pod.is_running and pod.restarts and pod.last_exit):
         return None
     return entry(node=pod.node, count=count_of(pod.restarts, "time"), why=pod.last_exit)
@@ -289,7 +294,7 @@ def _stopped_controller(snapshot: Snapshot) -> Finding | None:
         if is_unplaced and snapshot.has_only_tainted_nodes:
             fix = command("kubectl", "taint", "nodes", "--all", f"{CONTROL_PLANE_TAINT}-")
             return of_programs.CONTROLLER_KEPT_OFF(fix=fix)
-        return _of_pod(snapshot, pods[0], of_programs.CONTROLLER_STOPPED)
+        return _pod_finding(snapshot, pods[0], of_programs.CONTROLLER_STOPPED)
     if lease_holder(snapshot) == "":
         return of_programs.LEASE_NOT_RENEWED(fix=list_pods(snapshot))
     return None
@@ -311,7 +316,7 @@ def _controller_without_pod(snapshot: Snapshot) -> Finding | None:
     return None
 
 
-def _of_pod(snapshot: Snapshot, pod: ProgramPod, entry: Entry) -> Finding:
+def _pod_finding(snapshot: Snapshot, pod: ProgramPod, entry: Entry) -> Finding:
     """Return a finding about a Pod, with the kubelet's messages and the last logged error."""
     ref = ObjectRef("Pod", pod.namespace, pod.name)
     fix = kubectl.inspect_pod(ref, container=pod.component, problem=pod.problem)

@@ -64,7 +64,7 @@ class Routing:
         for node in sorted(self._snapshot.nodes):
             decision = self._contest.decide(node, decisions.bgp(node))
             if isinstance(decision, Withhold):
-                excluded[node] = self._excluded(node, decision.reason)
+                excluded[node] = self._exclusion_finding(node, decision.reason)
             elif obstacle := exclusions.node_obstacle(decisions, node):
                 excluded[node] = obstacle
             else:
@@ -121,7 +121,7 @@ class Routing:
         elif not nodes:
             problem = of_answers.ROUTES_UNKNOWN(node=list(states))
         else:
-            failing = next(filter(None, map(self._not_serving, nodes)), None)
+            failing = next(filter(None, map(self._not_serving_finding, nodes)), None)
             problem = failing or self._shortfall({node: listed.get(node, ("",)) for node in nodes})
         is_up = any(finding.severity is Severity.OK for node in nodes for finding in states[node])
         caveat = "" if is_up else " if the sessions are up, which is not known"
@@ -138,7 +138,7 @@ class Routing:
             causes=(*by_nodes(lines), *(group.as_cause() for group in group_by_nodes(further))),
         )
 
-    def _not_serving(self, node: NodeName) -> Finding | None:
+    def _not_serving_finding(self, node: NodeName) -> Finding | None:
         return not_serving(self._decisions, node, addresses_of(self._service))
 
     def _shortfall(self, peers: Mapping[NodeName, Collection[str]]) -> Finding | None:
@@ -177,12 +177,12 @@ class Routing:
                 finding = of_bgp.FAMILY_NOT_NEGOTIATED(node=node, peer=name, ip=ip, router=router)
             else:
                 finding = of_bgp.FAMILY_NOT_CONFIGURED(
-                    node=node, peer=name, why=obstacle.reason, fix=self._to_both_families(peer)
+                    node=node, peer=name, why=obstacle.reason, fix=self._dual_stack_command(peer)
                 )
             found.append(finding.rated(Severity.UNKNOWN) if on_layer2 else finding)
         return found
 
-    def _to_both_families(self, peer: BgpPeer) -> str:
+    def _dual_stack_command(self, peer: BgpPeer) -> str:
         """Return the command that makes a session carry both families; "" if no field does."""
         ref = self._ref(PEER_KIND, peer.name)
         if peer.is_dual_stack_by_default:
@@ -191,7 +191,7 @@ class Routing:
             return ""
         return kubectl.patch_spec(ref, {"dualStackAddressFamily": True})
 
-    def _excluded(self, node: NodeName, reason: WithholdReason) -> Finding:
+    def _exclusion_finding(self, node: NodeName, reason: WithholdReason) -> Finding:
         decisions, kind = self._decisions, BGP_ADVERTISEMENT_KIND
         config = decisions.bgp(node)
         own = config.advertisements_of(self._pool)
@@ -223,16 +223,16 @@ class Routing:
                 )
                 found = no_peer(decisions, node, advertisement=first)
             case _:
-                found = self._unable(node, reason)
+                found = self._obstacle_finding(node, reason)
         return found
 
-    def _unable(self, node: NodeName, reason: WithholdReason) -> Finding:
+    def _obstacle_finding(self, node: NodeName, reason: WithholdReason) -> Finding:
         """Return why a node has no routes although the configuration gives it some."""
         decisions = self._decisions
         match reason:
             case WithholdReason.NODE_STARTING:
                 found = starting(decisions, node) or of_nodes.STARTING(node=node)
-            case WithholdReason.NODE_NOT_SERVING if fault := self._not_serving(node):
+            case WithholdReason.NODE_NOT_SERVING if fault := self._not_serving_finding(node):
                 found = fault
             case WithholdReason.NODE_IN_MAINTENANCE:
                 found = of_nodes.IN_MAINTENANCE(node=node)

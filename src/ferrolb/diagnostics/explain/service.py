@@ -150,13 +150,13 @@ def diagnose(
 ) -> Diagnosis:
     """Return all findings about a Service: its address, announcement, Pods and dependencies."""
     decisions = examination.decisions
-    if found := _not_ours(decisions, service):
+    if found := _unhandled_service_finding(decisions, service):
         return Diagnosis(service, [found], ())
     ways = _announcements(decisions, service) if service.ingress else []
     if service.ingress:
         own = [
-            *_about_address(decisions, service),
-            *_about_ways(ways, connections),
+            *_address_findings(decisions, service),
+            *_announcement_findings(ways, connections),
             *filter(
                 None,
                 [
@@ -279,7 +279,7 @@ def _path(decisions: Decisions, service: Service, ways: Sequence[Announcement]) 
     return path
 
 
-def _not_ours(decisions: Decisions, service: Service) -> Finding | None:
+def _unhandled_service_finding(decisions: Decisions, service: Service) -> Finding | None:
     key, ref, installation = service.key, kubectl.ref_of(service), decisions.snapshot.installation
     back: JsonObject = {"type": "LoadBalancer"}
     classes = served_classes(installation.lb_class)
@@ -317,7 +317,7 @@ def _not_ours(decisions: Decisions, service: Service) -> Finding | None:
     )
 
 
-def _about_address(decisions: Decisions, service: Service) -> Iterator[Finding]:
+def _address_findings(decisions: Decisions, service: Service) -> Iterator[Finding]:
     """Yield findings about a Service's assigned addresses, by simulating the controller.
 
     They cover ignored requests, invalid pools, and addresses that the controller would change.
@@ -335,7 +335,7 @@ def _about_address(decisions: Decisions, service: Service) -> Iterator[Finding]:
     elif outcome.verdict.reason is Reason.BAD_REQUEST or not outcome.addresses:
         found = refusal(decisions, service, outcome)
     else:
-        found = _not_written(decisions, service, outcome)
+        found = _unwritten_status_finding(decisions, service, outcome)
     if found:
         yield found.rated(Severity.WARNING)
     for note in outcome.events:
@@ -343,7 +343,9 @@ def _about_address(decisions: Decisions, service: Service) -> Iterator[Finding]:
             yield _REMARKS[note.reason](service=service.key, message=note.message)
 
 
-def _not_written(decisions: Decisions, service: Service, outcome: Outcome) -> Finding | None:
+def _unwritten_status_finding(
+    decisions: Decisions, service: Service, outcome: Outcome
+) -> Finding | None:
     """Return a finding if the controller has yet to replace, add or remove an address."""
     held, wanted = {*service.addresses_in_status}, {*outcome.addresses}
     has_several = any(
@@ -389,7 +391,7 @@ def _announcements(decisions: Decisions, service: Service) -> list[Announcement]
         or "Node" in unread
         or (PEER_KIND in unread and pool in view.routed_pools)
     ):
-        return [_as_reported(decisions, service)]
+        return [_reported_announcement(decisions, service)]
     else:
         return list(_ways(decisions, service, pool=pool, own=endpoints))
     return [Announcement(problem=problem)]
@@ -408,7 +410,7 @@ def _ways(
         yield Routing(decisions, contest, pool=pool).examine()
 
 
-def _as_reported(decisions: Decisions, service: Service) -> Announcement:
+def _reported_announcement(decisions: Decisions, service: Service) -> Announcement:
     """Return which nodes announce a Service, according to the speakers' status objects and events.
 
     This is the fallback for when the configuration cannot be read, so the nodes cannot be computed.
@@ -455,7 +457,7 @@ def _as_reported(decisions: Decisions, service: Service) -> Announcement:
     )
 
 
-def _about_ways(
+def _announcement_findings(
     ways: Sequence[Announcement], connections: Sequence[Connection]
 ) -> Iterator[Finding]:
     has_client_failed = any(each.error and not each.insider for each in connections)

@@ -99,13 +99,13 @@ def _healthy_answer(
         claim = "works" if is_complete else "works on the tested TCP ports"
     elif connections and connections[0].insider:
         claim = "is announced, but was not tested from a client"
-    entry = _working(decisions, found)
+    entry = _healthy_verdict(decisions, found)
     verdict = entry(addresses=found.address_list, summary=summary)
-    footer = _how_to_test(service, connections, answers_ping=entry is of_answers.WORKS_WITH_PING)
+    footer = _testing_advice(service, connections, answers_ping=entry is of_answers.WORKS_WITH_PING)
     return replace(answer_of(verdict, decisions.snapshot, f"{service.key} {claim}:"), footer=footer)
 
 
-def _working(decisions: Decisions, found: Diagnosis) -> Entry:
+def _healthy_verdict(decisions: Decisions, found: Diagnosis) -> Entry:
     """Return the verdict on a Service without a problem, which says what to expect of ping."""
     if not is_ping_wanted(decisions, found.service, found.nodes):
         return of_answers.WORKS
@@ -123,7 +123,9 @@ def _background(decisions: Decisions, service: Service) -> Iterator[Cause]:
         yield Cause("pool", service.allocated_from + why)
 
 
-def _how_to_test(service: Service, connections: Sequence[Connection], *, answers_ping: bool) -> str:
+def _testing_advice(
+    service: Service, connections: Sequence[Connection], *, answers_ping: bool
+) -> str:
     ip = addresses_of(service)[0]
     host = ip if ip.version == 4 else f"[{ip}]"
     port = next((port.port for port in service.ports if port.protocol == "TCP"), None)

@@ -57,10 +57,10 @@ def shortfalls(decisions: Decisions, node: NodeName, peer: str = "") -> Iterator
                 why=without_bfd(session.bfd_fault),
             )
         if session.flapping:
-            yield _flapping(node, session)
+            yield _flapping_finding(node, session)
 
 
-def _flapping(node: NodeName, session: SessionFacts) -> Finding:
+def _flapping_finding(node: NodeName, session: SessionFacts) -> Finding:
     return (of_bgp.ECHO_LOST if session.loses_echo else of_bgp.FLAPPING)(
         node=node, peer=session.peer, router=session.address, why=session.flapping
     )
@@ -119,7 +119,7 @@ def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Findin
         return of_answers.SESSION_UP(router=router, since=time_of(session.since))
     entry = _failure_of(session, peer)
     if session.loses_echo or (session.flapping and entry is of_bgp.NO_SESSION):
-        return _flapping(node, session).rated(Severity.ERROR)
+        return _flapping_finding(node, session).rated(Severity.ERROR)
     ref = kubectl.own_ref(snapshot, PEER_KIND, peer.name)
     is_evident = session.router_asn and isinstance(peer.peer_asn, int)
     last = f"{session.message or 'none'}; down since {time_of(session.since)}"

@@ -43,11 +43,11 @@ def not_sharing(decisions: Decisions, service: Service) -> Finding | None:
         service=service.key,
         other=other.key,
         ips=other.addresses_in_status,
-        why=_why(decisions, service, other),
+        why=_why_not_sharing(decisions, service, other),
     )
 
 
-def _why(decisions: Decisions, service: Service, other: Service) -> str:
+def _why_not_sharing(decisions: Decisions, service: Service, other: Service) -> str:
     own, others = claim_of(service), claim_of(other)
     if why := why_not_joined(own, others):
         return why

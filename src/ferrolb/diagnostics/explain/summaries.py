@@ -23,12 +23,12 @@ if TYPE_CHECKING:
 
 def depends_on_summary(decisions: Decisions, service: Service) -> bool:
     """Return whether a router reaches a Service with policy Local only by an aggregate route."""
-    return any(_summarized(decisions, service))
+    return any(_aggregated_addresses(decisions, service))
 
 
 def misleading_summary(decisions: Decisions, service: Service) -> Finding | None:
     """Return a finding if an aggregate route leads a Local Service to a node without its Pods."""
-    for ip, own in _summarized(decisions, service):
+    for ip, own in _aggregated_addresses(decisions, service):
         idle = {
             node
             for node in decisions.running_speakers - _endpoints(decisions, service).nodes
@@ -55,7 +55,7 @@ def misleading_summary(decisions: Decisions, service: Service) -> Finding | None
     return None
 
 
-def _summarized(
+def _aggregated_addresses(
     decisions: Decisions, service: Service
 ) -> Iterator[tuple[IPAddress, dict[str, IPNetwork]]]:
     """Yield the addresses of a Service that some router reaches only by an aggregate route.

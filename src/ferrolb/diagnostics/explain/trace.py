@@ -168,7 +168,7 @@ class Trace:
         if any(not (each.error or each.insider) for each in self._connections):
             return Result.OK
         if self._client:  # the counters may be from other clients, and from long ago
-            return Result.OK if self._is_announcers(self._client.mac) else Result.UNKNOWN
+            return Result.OK if self._is_announcer_mac(self._client.mac) else Result.UNKNOWN
         counts = (facts.questions_for(self._ip) for facts in self._facts)
         return Result.OK if any(each and each.answered for each in counts) else Result.UNKNOWN
 
@@ -212,7 +212,7 @@ class Trace:
             return of_requests.UNRESOLVED if self._is_layer2 else of_requests.ROUTE_NOT_USED
         # speakers report only the MAC addresses of interfaces with a subnet
         knows_macs = any(segment.interfaces_for(facts, client.source) for facts in self._facts)
-        is_foreign = bool(client.mac) and knows_macs and not self._is_announcers(client.mac)
+        is_foreign = bool(client.mac) and knows_macs and not self._is_announcer_mac(client.mac)
         # if there is another cause, that host may be a working ARP proxy
         has_other_cause = bool(self.probes.silent) or client.symptom is Symptom.STALLED
         return (
@@ -235,7 +235,7 @@ class Trace:
         is_sound = self._results[Stage.NODE] is self._results[Stage.POD] is Result.OK
         return of_requests.LOST_ON_THE_WAY if is_sound else of_requests.LOST
 
-    def _is_announcers(self, mac: str) -> bool:
+    def _is_announcer_mac(self, mac: str) -> bool:
         macs = (interface.mac for facts in self._facts for interface in facts.interfaces)
         return bool(mac) and mac in macs
 

@@ -25,7 +25,7 @@ def unanswered_probes(
 ) -> Iterator[Finding]:
     """Yield a remark for each group of such nodes. A client has connected to `reached`."""
     groups: dict[frozenset[NodeName], dict[ServiceKey, Finding]] = {}
-    for key, announcement in _through_suspects(examination):
+    for key, announcement in _services_on_suspect_nodes(examination):
         service = examination.decisions.snapshot.services[key]
         trace = None if key in reached else trace_of(examination, service, ways=[announcement])
         if trace is None or trace.probes.silent <= trace.probes.forwarding:
@@ -42,7 +42,9 @@ def unanswered_probes(
         )
 
 
-def _through_suspects(examination: Examination) -> Iterator[tuple[ServiceKey, Announcement]]:
+def _services_on_suspect_nodes(
+    examination: Examination,
+) -> Iterator[tuple[ServiceKey, Announcement]]:
     """Yield the Services that a node with failing probes announces, unless it has a finding."""
     decisions = examination.decisions
     snapshot = decisions.snapshot

@@ -42,10 +42,10 @@ INTENDED: Final = _codes(IsFault.NEVER) | {"otherClass"}
 def node_cause(name: str, node: str) -> tuple[str, str]:
     """Return code and "because" phrase for a reason as it is logged, such as `crashed`."""
     reason = find_reason(name)
-    return _told(reason, node) if reason else (name, _BEFORE_QUOTE + name)
+    return _code_and_phrase(reason, node) if reason else (name, _BEFORE_QUOTE + name)
 
 
-def _told(reason: Reason, node: str) -> tuple[str, str]:
+def _code_and_phrase(reason: Reason, node: str) -> tuple[str, str]:
     return reason.code, reason.phrase.format(node)
 
 
@@ -59,11 +59,11 @@ def layer2_cause(record: Record, earlier: Record | None) -> tuple[str, str]:
     """Return code and phrase for why the announcing node changed, given the `earlier` change."""
     if not record.target:
         return _unanswered_cause(record)
-    if reason := _against(record, record.source):
-        return _told(reason, record.source)
+    if reason := _first_reason_against(record, record.source):
+        return _code_and_phrase(reason, record.source)
     if earlier is not None and earlier.reason == "noEndpoints":
         return "announced", "an endpoint was ready"
-    former = None if earlier is None else _against(earlier, record.target)
+    former = None if earlier is None else _first_reason_against(earlier, record.target)
     if former and former.word not in record.inputs.facts(record.target):
         return "nodeReturned", former.recovery.format(record.target)
     if record.source in {"", record.target}:
@@ -83,11 +83,11 @@ def _unanswered_cause(record: Record) -> tuple[str, str]:
                 "noAdvertisement",
                 f"no L2Advertisement applied (pool {quote_short(record.pool)})",
             )
-        case "noNode" if reason := _against(record, record.source):
-            code, text = _told(reason, record.source)
+        case "noNode" if reason := _first_reason_against(record, record.source):
+            code, text = _code_and_phrase(reason, record.source)
             return code, text + _NO_SUCCESSOR
         case "noNode":
-            reasons = {node: _against(record, node) for node in record.inputs.nodes}
+            reasons = {node: _first_reason_against(record, node) for node in record.inputs.nodes}
             texts = name_some(why.phrase.format(node) for node, why in reasons.items() if why)
             return record.reason, "no node was eligible" + (f": {texts}" if texts else "")
         case _:
@@ -121,11 +121,10 @@ def _plain_cause(record: Record, lead: str = _BEFORE_QUOTE) -> tuple[str, str]:
     reason = find_reason(record.reason)
     # the controller's other codes may have another meaning, and come with a text
     if reason and (record.kind != "address" or reason.code in INTENDED):
-        return _told(reason, record.by)
+        return _code_and_phrase(reason, record.by)
     return record.reason, _REFUSALS.get(record.reason) or lead + (record.text or record.reason)
 
 
-def _against(record: Record, node: str) -> Reason | None:
-    """Return the first of the reasons that are logged against a node."""
+def _first_reason_against(record: Record, node: str) -> Reason | None:
     words = record.inputs.facts(node)
     return next((reason for reason in REASONS if reason.word and reason.word in words), None)

@@ -88,7 +88,9 @@ def parse_moment(
     """
     words = " ".join(text.split())
     try:
-        moment = _relative(words.lower(), now) or _absolute(words, now, find_zone, saved)
+        moment = _parse_relative(words.lower(), now) or _parse_absolute(
+            words, now, find_zone, saved
+        )
     except (ValueError, OverflowError) as error:
         raise MomentError(f"{quote_short(text)} is not a time: {error}") from error
     if moment.start > now + _SKEW:
@@ -96,7 +98,7 @@ def parse_moment(
     return moment
 
 
-def _relative(words: str, now: datetime) -> Moment | None:
+def _parse_relative(words: str, now: datetime) -> Moment | None:
     amounts = "0m" if words == "now" else words.removeprefix("-").removesuffix("ago")
     if not amounts or _AMOUNT.sub("", amounts):
         return None
@@ -106,7 +108,7 @@ def _relative(words: str, now: datetime) -> Moment | None:
     return Moment(at, at - margin, at + margin, None)
 
 
-def _absolute(
+def _parse_absolute(
     words: str,
     now: datetime,
     find_zone: Callable[[str], tzinfo | None],

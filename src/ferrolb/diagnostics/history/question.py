@@ -60,20 +60,22 @@ def explain_past(
     starts = dict(sorted(firsts, reverse=True))  # the earliest of each name
     if not entries:
         why = "; ".join(unknown) or "there is no log of a controller or speaker"
-        return _unknown("noRecords", f"The past is not known: {why}.")
+        return _unknown_answer("noRecords", f"The past is not known: {why}.")
     kinds = ("service", "pool", "node", "peer") if subject.name and not subject.kind else ()
     choices = [subject._replace(kind=kind) for kind in kinds] or [subject]
-    found = {choice: changes for choice in choices if (changes := _about(choice, entries))}
+    found = {choice: changes for choice in choices if (changes := _changes_about(choice, entries))}
     if len(found) > 1:
         text = f"The name may mean {' or '.join(choice.label for choice in found)}: add the kind."
-        return _unknown("ambiguous", text)
+        return _unknown_answer("ambiguous", text)
     subject, changes = next(iter(found.items()), (subject, []))
-    groups = _grouped(change for change in changes if change.code not in ignore)
+    groups = _group_changes(change for change in changes if change.code not in ignore)
     main, since = _choose(groups, subject, moment), min(starts.values())
     if moment.end < since:
-        answer = _unknown("beforeLogs", f"The logs do not go back to {moment.full(moment.at)}.")
+        answer = _unknown_answer(
+            "beforeLogs", f"The logs do not go back to {moment.full(moment.at)}."
+        )
     elif main is None:
-        answer = _not_recorded(subject, moment)
+        answer = _not_recorded_answer(subject, moment)
     else:
         answer = _with_open_fault(_answer(main, subject, moment), groups, moment)
         if answer.severity is Severity.OK and not _has_speaker(logs, moment):
@@ -89,7 +91,7 @@ def explain_past(
         unknown = (*gaps, *unknown)
         if main and main[-1].at < moment.start:
             answer = replace(answer, severity=Severity.UNKNOWN)
-    shown = _around(groups, main, _WIDE_LINES if is_wide else _LINES)
+    shown = _groups_around(groups, main, _WIDE_LINES if is_wide else _LINES)
     lines = (Cause(moment.short(group[0].at), _line(group), group[0].code) for group in shown)
     return replace(
         answer,
@@ -105,17 +107,17 @@ def explain_past(
     )
 
 
-def _unknown(code: str, verdict: str) -> Answer:
+def _unknown_answer(code: str, verdict: str) -> Answer:
     return Answer(severity=Severity.UNKNOWN, code=code, verdict=verdict)
 
 
-def _not_recorded(subject: Subject, moment: Moment) -> Answer:
+def _not_recorded_answer(subject: Subject, moment: Moment) -> Answer:
     text = f"The logs have no decision about {subject.label} up to {moment.full(moment.at)}."
     if subject.name:
         text += " They hold changes, so it may have been unchanged, or may not have existed."
     if subject.name and not subject.kind:
         text += f' A Service was searched only in the namespace "{subject.namespace}".'
-    return _unknown("notRecorded", text)
+    return _unknown_answer("notRecorded", text)
 
 
 def _has_speaker(logs: Sequence[Log], moment: Moment) -> bool:
@@ -140,7 +142,7 @@ def _open_fault(groups: list[list[Change]], at: datetime) -> list[Change] | None
     return next(filter(None, still_open), None)
 
 
-def _about(subject: Subject, entries: Sequence[Entry]) -> list[Change]:
+def _changes_about(subject: Subject, entries: Sequence[Entry]) -> list[Change]:
     name, label = subject.name, subject.label
     if subject.kind == "service":
         changes = find_changes(entries, lambda name: name == label)
@@ -188,7 +190,7 @@ def _with_failures(own: list[Change], changes: Sequence[Change]) -> list[Change]
     return sorted((*failures, *own), key=lambda change: change.at)
 
 
-def _grouped(changes: Iterable[Change]) -> list[list[Change]]:
+def _group_changes(changes: Iterable[Change]) -> list[list[Change]]:
     groups: list[list[Change]] = []
     latest: dict[tuple[str, str], list[Change]] = {}
     previous: dict[tuple[str, str], list[Change]] = {}
@@ -243,7 +245,7 @@ def _answer(group: list[Change], subject: Subject, moment: Moment) -> Answer:
             f"No change of {subject.label} is recorded at {moment.full(moment.at)}. "
             f"{when} at {moment.short(change.at)[:-3]}, {_sentence(group)}."
         )
-    checks = _repeated(change)
+    checks = _replay_causes(change)
     is_different = any(cause.code == "different" for cause in checks)
     severity = Severity.WARNING if is_different else Severity.OK
     is_unexplained = is_wrong and change.code in {"speakerSilent", "speakerCrashed"}
@@ -258,7 +260,7 @@ def _answer(group: list[Change], subject: Subject, moment: Moment) -> Answer:
     )
 
 
-def _repeated(change: Change) -> tuple[Cause, ...]:
+def _replay_causes(change: Change) -> tuple[Cause, ...]:
     record = change.record
     if not record.services or record.reason == "serviceDeleted":
         return ()
@@ -273,7 +275,9 @@ def _repeated(change: Change) -> tuple[Cause, ...]:
     return (Cause("repeated", text, code),)
 
 
-def _around(groups: list[list[Change]], main: list[Change] | None, most: int) -> list[list[Change]]:
+def _groups_around(
+    groups: list[list[Change]], main: list[Change] | None, most: int
+) -> list[list[Change]]:
     index = next((number for number, group in enumerate(groups) if main and main[0] in group), 0)
     start = max(min(index - (most - 1) // 2, len(groups) - most), 0)
     return groups[start : start + most]

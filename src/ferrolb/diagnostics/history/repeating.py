@@ -61,7 +61,9 @@ def repeat(record: Record, addresses: Sequence[str]) -> tuple[str, str] | None:
 
 
 def _elect(record: Record, addresses: Sequence[str]) -> tuple[str, str]:
-    found = decide(*_announced(record, addresses), node=NodeName(record.by)).verdict.leader
+    found = decide(
+        *_announcement_inputs(record, addresses), node=NodeName(record.by)
+    ).verdict.leader
     # these two reasons apply after the election
     elected = record.by if record.reason in {"addressClaimed", "noInterface"} else record.target
     return f"{elected or 'no node'} is elected", f"{found or 'no node'} is elected"
@@ -75,7 +77,9 @@ def _route(record: Record, addresses: Sequence[str]) -> tuple[str, str]:
             for name, peers in record.inputs.advertisements.items()
         ),
     )
-    found = decide_routes(*_announced(record, addresses), config, node=NodeName(record.by))
+    found = decide_routes(
+        *_announcement_inputs(record, addresses), config, node=NodeName(record.by)
+    )
     recorded, repeated = (
         f"routes to {', '.join(sorted(peers))}" if peers else "no route"
         for peers in (record.peers, found.routes if isinstance(found, Advertise) else ())
@@ -83,7 +87,9 @@ def _route(record: Record, addresses: Sequence[str]) -> tuple[str, str]:
     return recorded, repeated
 
 
-def _announced(record: Record, addresses: Sequence[str]) -> tuple[Service, Endpoints, View]:
+def _announcement_inputs(
+    record: Record, addresses: Sequence[str]
+) -> tuple[Service, Endpoints, View]:
     inputs, pool = record.inputs, PoolName(record.pool)
     all_nodes = frozenset(map(NodeName, inputs.nodes))
 
@@ -124,7 +130,11 @@ def _announced(record: Record, addresses: Sequence[str]) -> tuple[Service, Endpo
         terminating=having("terminating"),
         unready=having("unready"),
     )
-    return _holding(Service(key=_KEY, is_local=inputs.has("local")), addresses), endpoints, view
+    return (
+        _with_addresses(Service(key=_KEY, is_local=inputs.has("local")), addresses),
+        endpoints,
+        view,
+    )
 
 
 def _node(name: NodeName, inputs: Inputs) -> Node:
@@ -150,8 +160,8 @@ def _assign(record: Record, addresses: Sequence[str]) -> tuple[str, str]:
     holders = []
     for name, holder_request in inputs.holders.items():
         terms = _service(ServiceKey("holder", name), request, terms=holder_request)
-        holders.append(_holding(terms, request.ips))
-    engine.adopt([*holders, _holding(service, inputs.former)])
+        holders.append(_with_addresses(terms, request.ips))
+    engine.adopt([*holders, _with_addresses(service, inputs.former)])
     engine.forget(_KEY)
     recorded, repeated = (
         f'an address of pool "{pool}"' if pool else "no address"
@@ -180,7 +190,7 @@ def _service(key: ServiceKey, request: Request, *, terms: Request | None = None)
     )
 
 
-def _holding(service: Service, addresses: Sequence[str]) -> Service:
+def _with_addresses(service: Service, addresses: Sequence[str]) -> Service:
     return replace(service, ingress=tuple(Ingress(ip=ip_address(ip)) for ip in addresses))
 
 

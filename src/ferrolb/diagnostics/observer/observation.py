@@ -134,11 +134,13 @@ class _Speakers:
         return Published(
             service=None if found is None else kube.announced_service_from(found),
             endpoints=self._endpoints.endpoints(key),
-            interfaces=self._by_node(Subject.NODE, key),
-            peers=self._by_node(Subject.ROUTES, key),
+            interfaces=self._statuses_by_node(Subject.NODE, key),
+            peers=self._statuses_by_node(Subject.ROUTES, key),
         )
 
-    def _by_node(self, subject: Subject, key: ServiceKey) -> dict[NodeName, tuple[str, ...]]:
+    def _statuses_by_node(
+        self, subject: Subject, key: ServiceKey
+    ) -> dict[NodeName, tuple[str, ...]]:
         statuses = (status_object.status for status_object in self._statuses[subject].get(key))
         return {
             NodeName(status.node): status.peers

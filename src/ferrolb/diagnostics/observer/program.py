@@ -110,7 +110,7 @@ class _Observer:
             namespace=options.namespace,
             clock=self._clock,
             node=options.node,
-            is_watching=lambda: not self._unwatched(),
+            is_watching=lambda: not self._unwatched_resources(),
         )
         self._watches = {
             watch.resource.path(watch.namespace): watch
@@ -152,7 +152,7 @@ class _Observer:
         await kube.wait_for_lists(lists, self._health.done)
         with suppress(TimeoutError):  # the rounds report a watch that is still missing
             async with timeout(self._client.settings.request_timeout_s):
-                while self._unwatched():
+                while self._unwatched_resources():
                     await self._client.next_watch()
         await self._compare()
         self._health.done(_FIRST_ROUND)
@@ -184,7 +184,7 @@ class _Observer:
     async def _compare(self) -> None:
         now, before = self._clock(), self._unwatched_since
         self._unwatched_since = {
-            resource: before.get(resource, now) for resource in self._unwatched()
+            resource: before.get(resource, now) for resource in self._unwatched_resources()
         }
         outdated = [
             resource for resource, at in self._unwatched_since.items() if now - at >= _OUTDATED_S
@@ -199,7 +199,7 @@ class _Observer:
             if obstacle not in logged:
                 get_logger().info("not comparable", reason=obstacle)
 
-    def _unwatched(self) -> list[kube.Resource]:
+    def _unwatched_resources(self) -> list[kube.Resource]:
         return [
             watch.resource
             for path, watch in self._watches.items()

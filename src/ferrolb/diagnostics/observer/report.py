@@ -73,7 +73,7 @@ class Report(Collector):
         It counts the unexplained differences since the start, and the current comparisons by
         result.
         """
-        current, obstacles = self._current(), self._ledger.obstacles()
+        current, obstacles = self._current_counts(), self._ledger.obstacles()
         counts = ", ".join(
             f"{count} {result.replace('_', ' ')}" for result, count in current.items() if count
         )
@@ -89,7 +89,7 @@ class Report(Collector):
             "namespace": observation.cluster.namespace,
             "since": self._time(self._started_at),
             "verdict": self.verdict(),
-            "current": self._current(),
+            "current": self._current_counts(),
             "total": self._total(),
             "subjects": {
                 subject: {result: ledger.current[subject, result] for result in Result}
@@ -107,7 +107,7 @@ class Report(Collector):
         }
         return json.dumps(content, indent=2) + "\n"
 
-    def _current(self) -> dict[Result, int]:
+    def _current_counts(self) -> dict[Result, int]:
         subjects, counts = self._observation.subjects, self._ledger.current
         return {result: sum(counts[subject, result] for subject in subjects) for result in Result}
 

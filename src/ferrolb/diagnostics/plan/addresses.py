@@ -111,7 +111,7 @@ class Assignments:
             self._work(self._engine, ())
 
     @cached_property
-    def _unstarted(self) -> Engine:
+    def _unstarted_engine(self) -> Engine:
         """The allocation engine, without triggering the initial reconciliation that `_engine` runs.
 
         The work queue uses it to rank Services, also during that reconciliation.
@@ -125,7 +125,7 @@ class Assignments:
         It first reconciles the Services that may still wait for an address, as the real controller
         would have done before the planned change.
         """
-        engine = self._unstarted
+        engine = self._unstarted_engine
         self._work(
             engine, [key for key, service in self.services.items() if self._may_wait(service)]
         )
@@ -198,14 +198,14 @@ class Assignments:
     def _urgency(self, key: ServiceKey) -> Urgency:
         if (service := self.services.get(key)) is None:
             return Urgency.DELETED
-        if self._unstarted.has_open_request(key):
+        if self._unstarted_engine.has_open_request(key):
             return Urgency.ASKS_FOR_ADDRESS
         return Urgency.of(
             address=service.load_balancer_ip
             or service.annotation(Annotation.LOAD_BALANCER_IPS)
             or service.annotations.get(ADDRESSES_ANNOTATION),
             pool=service.annotation(Annotation.ADDRESS_POOL),
-            has_address=bool(service.ingress) and self._unstarted.has_address(key),
+            has_address=bool(service.ingress) and self._unstarted_engine.has_address(key),
         )
 
 

@@ -78,7 +78,7 @@ class Announcers:
             members=self._running if has_gossip else None,
             lost_interfaces=self._lost if has_gossip else {},
             election_keys=_election_keys(present),
-            pinned=_pinned(present),
+            pinned=_pinned_addresses(present),
         )
         self._peers = {node: self._working_peers(node) for node in sorted(self._running)}
         self._sessions = {
@@ -118,7 +118,9 @@ class Announcers:
     def layer2(self, service: Service) -> tuple[Place, ...]:
         """Return the layer 2 node for each group of addresses that is elected together."""
         contests = self._election.layer2(service)
-        return tuple(Place(contest.addresses, self._answering(contest)) for contest in contests)
+        return tuple(
+            Place(contest.addresses, self._answering_node(contest)) for contest in contests
+        )
 
     def bgp(self, service: Service) -> Routing:
         """Return which nodes advertise a Service to which BGP peers.
@@ -166,7 +168,7 @@ class Announcers:
         placing = self._election.layer2(service)[0].verdict().placing
         return bool(placing and placing.spread)
 
-    def _answering(self, contest: Contest) -> NodeName | None:
+    def _answering_node(self, contest: Contest) -> NodeName | None:
         node = contest.verdict(owner=self._owner(contest)).leader
         if node is None or node not in self._running:
             return None
@@ -232,7 +234,7 @@ class Announcers:
         down = [_session_of(peer) for peer in self._present.bgp(node).peers if peer.name in names]
         return [peer for peer in peers if not down or _session_of(peer) not in down]
 
-    def _not_negotiated(self, node: NodeName, peer: BgpPeer, route: Route) -> Obstacle | None:
+    def _family_obstacle(self, node: NodeName, peer: BgpPeer, route: Route) -> Obstacle | None:
         """Return an obstacle if an unchanged BGPPeer's session lacks the route's IP family."""
         if node not in self._facts or node not in self._present.snapshot.nodes:
             return None
@@ -259,7 +261,7 @@ class Announcers:
                 delivery = deliver(
                     decision,
                     {peer.name: peer for peer in self._peers[node]},
-                    partial(self._not_negotiated, node),
+                    partial(self._family_obstacle, node),
                 )
                 versions.update(ip.version for ip in delivery.addresses)
                 if delivery.peers:
@@ -271,7 +273,7 @@ def _session_of(peer: BgpPeer) -> BgpPeer:
     return replace(peer, node_selectors=())
 
 
-def _pinned(present: Decisions) -> frozenset[IPAddress]:
+def _pinned_addresses(present: Decisions) -> frozenset[IPAddress]:
     """Return the addresses that stay on their nodes without siblings, having or having had some."""
     view = present.view
     services = present.snapshot.services.values()

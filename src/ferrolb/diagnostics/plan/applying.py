@@ -28,7 +28,7 @@ class RefusedError(Exception):
 
 def apply_object(live: JsonObject | None, written: JsonObject) -> JsonObject:
     """Return the object after the file was applied; raise `RefusedError` for bad metadata."""
-    wanted = _writable(written)
+    wanted = _writable_fields(written)
     if not _NAME.fullmatch(text_at(wanted, "metadata", "name")):
         raise RefusedError('a name consists of a-z, 0-9, and "-" or "." between them')
     for part in ("labels", "annotations"):
@@ -41,7 +41,9 @@ def apply_object(live: JsonObject | None, written: JsonObject) -> JsonObject:
         last = json.loads(text_at(live, "metadata", "annotations", _LAST_APPLIED))
     except (ValueError, RecursionError):
         last = None
-    merged = _merge(live or {"metadata": {"creationTimestamp": _NEWEST}}, _writable(last), wanted)
+    merged = _merge(
+        live or {"metadata": {"creationTimestamp": _NEWEST}}, _writable_fields(last), wanted
+    )
     if written.get("kind") == "Service" and array_at(wanted, "spec", "ports"):
         ports = (array_at(obj, "spec", "ports") for obj in (live, last, wanted))
         object_at(merged, "spec")["ports"] = _merge_ports(*ports)
@@ -49,7 +51,7 @@ def apply_object(live: JsonObject | None, written: JsonObject) -> JsonObject:
     return merged
 
 
-def _writable(obj: Json) -> JsonObject:
+def _writable_fields(obj: Json) -> JsonObject:
     """Return an object without its status and the metadata that the API server sets.
 
     The result always has `metadata.annotations`, as what `kubectl apply` sends does.

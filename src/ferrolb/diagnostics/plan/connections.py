@@ -44,30 +44,34 @@ def outlook(comparison: Comparison, effect: Effect) -> Outlook | None:
     if not (now and is_moved and effect.now.announced() <= effect.then.announced()):
         return None
     if removed := now.difference(comparison.after.snapshot.nodes):
-        return _broken(f"{name_some(sorted(removed))} would be removed")
+        return _broken_outlook(f"{name_some(sorted(removed))} would be removed")
     if comparison.before.snapshot.installation.is_metallb:
-        return _broken("MetalLB does not keep them")
-    return _among(now | then, comparison.before, announcing=now)
+        return _broken_outlook("MetalLB does not keep them")
+    return _outlook_for_nodes(now | then, comparison.before, announcing=now)
 
 
-def _among(nodes: Set[NodeName], state: Decisions, *, announcing: Set[NodeName]) -> Outlook:
+def _outlook_for_nodes(
+    nodes: Set[NodeName], state: Decisions, *, announcing: Set[NodeName]
+) -> Outlook:
     for node in sorted(nodes & state.facts.keys()):
         keeping = state.facts[node].connections
         if keeping is None:
-            return _broken(_why_not_keeping(state.facts[node]))
+            return _broken_outlook(_why_not_keeping(state.facts[node]))
         if keeping.obstacle:
-            return _broken(f"on {node}, {keeping.obstacle}")
+            return _broken_outlook(f"on {node}, {keeping.obstacle}")
         if elsewhere := sorted(nodes & set(keeping.nodes_elsewhere)):
-            return _broken(f"{node} has no subnet in common with {name_some(elsewhere)}")
+            return _broken_outlook(f"{node} has no subnet in common with {name_some(elsewhere)}")
     if silent := name_some(sorted(nodes - state.facts.keys())):
-        return _unknown(f"no report from {silent}")
+        return _unknown_outlook(f"no report from {silent}")
     reports = {node: found for node in sorted(nodes) if (found := state.facts[node].connections)}
     for node, keeping in reports.items():
         if senders := name_some(sorted(nodes & set(keeping.nodes_filtered))):
-            return _unknown(f"strict rp_filter on {node} may drop what {senders} passes on")
+            return _unknown_outlook(f"strict rp_filter on {node} may drop what {senders} passes on")
     # only the nodes that announce now can have seen traffic
     if not any(reports[node].has_seen_traffic for node in announcing):
-        return _unknown(f"the rules on {name_some(sorted(announcing))} have seen no connection yet")
+        return _unknown_outlook(
+            f"the rules on {name_some(sorted(announcing))} have seen no connection yet"
+        )
     return Outlook(Fate.KEPT, "Open TCP connections are kept while their node and Pod run.")
 
 
@@ -79,9 +83,9 @@ def _why_not_keeping(facts: NodeFacts) -> str:
     return f"{facts.node} runs without --keep-connections"
 
 
-def _unknown(cause: str) -> Outlook:
+def _unknown_outlook(cause: str) -> Outlook:
     return Outlook(Fate.UNKNOWN, f"Open connections may break: {cause}.")
 
 
-def _broken(cause: str) -> Outlook:
+def _broken_outlook(cause: str) -> Outlook:
     return Outlook(Fate.BROKEN, f"Open connections would break: {cause}.")

@@ -141,7 +141,7 @@ class Comparison:
         if is_lost and (refusal := self.after.refused_guests.get(service.key)):
             return EffectCode.ANNOUNCEMENT_LOST, refusal
         left = sorted(now.layer2 - then.layer2, key=str)
-        ip, node = left[0] if left else (None, _first_withdrawing(now.bgp, then.bgp))
+        ip, node = left[0] if left else (None, _first_withdrawing_node(now.bgp, then.bgp))
         if node is None and is_lost:
             return EffectCode.ANNOUNCEMENT_LOST, "no BGPPeer would carry one of its IP families"
         if node is None:
@@ -164,7 +164,7 @@ def _place(service: Service | None, announcers: Announcers) -> Placement:
     return Placement(addresses, layer2, announcers.bgp(service))
 
 
-def _first_withdrawing(now: Routing, then: Routing) -> NodeName | None:
+def _first_withdrawing_node(now: Routing, then: Routing) -> NodeName | None:
     later = dict(then.peers)
     return next(
         (node for node, peers in now.peers if set(peers).difference(later.get(node, ()))), None

@@ -39,7 +39,9 @@ def predict(before: Decisions, change: Change) -> tuple[Decisions, Assignments]:
     snapshot = replace(
         snapshot,
         services=assignments.services,
-        endpoints={key: _evicted(endpoints, gone) for key, endpoints in endpoints.items()},
+        endpoints={
+            key: _endpoints_after_eviction(endpoints, gone) for key, endpoints in endpoints.items()
+        },
         nodes={
             name: replace(node, is_ready=False, is_in_maintenance=True) if name in gone else node
             for name, node in snapshot.nodes.items()
@@ -65,7 +67,7 @@ def _with_step(snapshot: Snapshot, step: Step) -> Snapshot:
     return replace(snapshot, objects={**snapshot.objects, kind: objects})
 
 
-def _evicted(endpoints: Endpoints, gone: frozenset[NodeName]) -> Endpoints:
+def _endpoints_after_eviction(endpoints: Endpoints, gone: frozenset[NodeName]) -> Endpoints:
     """Return the endpoints without those on drained or deleted nodes.
 
     Assume that the Pods of these nodes start again, on nodes that are not known.

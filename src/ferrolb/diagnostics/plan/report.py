@@ -105,7 +105,7 @@ def answer_plan(
     found = dict.fromkeys((*change.problems, *_problems(comparison.after), *remarks))
     problems = [cause for cause in found if cause not in known and cause.code not in ignore]
     problems.sort(key=lambda problem: problem.severity is Severity.WARNING)
-    unread = _unread(comparison.after)
+    unread = _read_failures(comparison.after)
     severity, code, verdict = _verdict(comparison, effects, problems, unread)
     if all_effects and code == "noChange":
         verdict = (
@@ -125,7 +125,7 @@ def answer_plan(
             *unread,
             *secrets.unknown(),
             *change.unknown,
-            *_uncertain(comparison, all_effects),
+            *_uncertainties(comparison, all_effects),
         ),
     )
     if output in {"text", "wide"}:
@@ -260,7 +260,7 @@ def _unmet_requests(comparison: Comparison) -> Iterator[Cause]:
                 yield Cause(name, note.message, "annotationIgnored", severity=Severity.WARNING)
 
 
-def _unread(state: Decisions) -> list[str]:
+def _read_failures(state: Decisions) -> list[str]:
     """Return the read failures that may make the plan incomplete."""
     kinds = ["files", "Node", "EndpointSlice", L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND]
     if state.view.routed_pools:
@@ -268,7 +268,7 @@ def _unread(state: Decisions) -> list[str]:
     return [state.snapshot.unread[kind] for kind in kinds if kind in state.snapshot.unread]
 
 
-def _uncertain(comparison: Comparison, effects: Sequence[Effect]) -> Iterator[str]:
+def _uncertainties(comparison: Comparison, effects: Sequence[Effect]) -> Iterator[str]:
     before = comparison.before
     invalid = {cause.subject for cause in _problems(before) if cause.severity is Severity.ERROR}
     invalid -= {

@@ -50,7 +50,7 @@ def reservation_patches(decisions: Decisions, names: Collection[str] = ()) -> Re
         metadata = object_at(decisions.snapshot.find(POOL_KIND, name), "metadata")
         written = text_at(metadata, "annotations", PoolRule.RESERVE).rstrip().splitlines()
         lines = (*written, *_new_lines(pools, pool, held=held, gaps=result.gaps))
-        text = "".join(f"{_printable(line.rstrip().expandtabs())}\n" for line in lines)
+        text = "".join(f"{_strip_unprintable(line.rstrip().expandtabs())}\n" for line in lines)
         if why := _why_unusable(text):
             result.gaps.append(f"no patch for pool {quote(name)}: {PoolRule.RESERVE}: {why}")
         elif text:
@@ -133,7 +133,7 @@ def _new_lines(
             yield f"{key} = {', '.join(map(str, new))}"
 
 
-def _printable(line: str) -> str:
+def _strip_unprintable(line: str) -> str:
     """Remove what a terminal would obey or hide. The controller ignores such characters too."""
     return "".join(char if char.isprintable() else " " * char.isspace() for char in line)
 

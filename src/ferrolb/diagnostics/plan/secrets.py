@@ -66,7 +66,9 @@ def check_secrets(after: Snapshot, change: Change) -> SecretCheck:
 
 def _problem(peer: BgpPeer, target: Target, written: JsonObject) -> Cause | None:
     try:
-        password = find_password(peer, {target.name: _stored(written)}, namespace=target.namespace)
+        password = find_password(
+            peer, {target.name: _merge_string_data(written)}, namespace=target.namespace
+        )
     except RefusedError as error:
         return Cause(str(target), str(error), "refused", severity=Severity.ERROR)
     if isinstance(password, Issue):
@@ -80,7 +82,7 @@ def _remark(target: Target, text: str) -> Cause:
     return Cause(str(target), text, "configurationRemark", severity=Severity.WARNING)
 
 
-def _stored(secret: JsonObject) -> JsonObject:
+def _merge_string_data(secret: JsonObject) -> JsonObject:
     """Return a Secret as the API server would store it: with `stringData` merged into `data`."""
     data: JsonObject = {
         key: base64.b64encode(_content(part, key, value)).decode()

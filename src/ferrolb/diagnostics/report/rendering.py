@@ -37,7 +37,7 @@ def render_text(answer: Answer, *, is_wide: bool = False, width: int | None = No
     if answer.do:
         end += ["Do:", *(f"  {escape(line)}" for line in answer.do)]
     room = MAX_LINES - 1 - len(unknown) - len(end)
-    causes = answer.causes if is_wide else _fitting(answer.causes, room)
+    causes = answer.causes if is_wide else _causes_that_fit(answer.causes, room)
     padding = min(max((len(escape(cause.subject)) for cause in causes), default=0), _MAX_PADDING)
     lines = [_line(answer.verdict, limit), *_table(answer.table, width)]
     for cause in causes:
@@ -89,7 +89,7 @@ def merge_unknown(unknown: Sequence[str]) -> str:
     )
 
 
-def _fitting(causes: Sequence[Cause], room: int) -> Sequence[Cause]:
+def _causes_that_fit(causes: Sequence[Cause], room: int) -> Sequence[Cause]:
     """Return the detail lines that fit in `room` lines, leaving one to count any omitted."""
     shown = list(causes[: max(room, 0)])
     while shown and sum(1 + len(cause.do) for cause in shown) + (len(shown) < len(causes)) > room:

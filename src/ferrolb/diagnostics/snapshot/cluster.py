@@ -108,7 +108,7 @@ class Snapshot:
 
     def find(self, kind: str, name: str) -> JsonObject | None:
         """Return one object of the installation's namespace."""
-        return self._by_name.get((kind, name))
+        return self._objects_by_name.get((kind, name))
 
     def state(self, name: str) -> JsonObject | None:
         """Return the ConfigurationState `controller` or `speaker-NODE`."""
@@ -124,7 +124,7 @@ class Snapshot:
         return found
 
     @cached_property
-    def _by_name(self) -> dict[tuple[str, str], JsonObject]:
+    def _objects_by_name(self) -> dict[tuple[str, str], JsonObject]:
         return {
             (kind, text_at(obj, "metadata", "name")): obj
             for kind in self.objects

@@ -39,7 +39,7 @@ def natural(text: str) -> list[str | int]:
     return [int(part) if odd % 2 else part for odd, part in enumerate(_NUMBER.split(text))]
 
 
-def _numeric(address: str) -> tuple[int, int]:
+def _address_sort_key(address: str) -> tuple[int, int]:
     ip = parse_address(address)
     return (0, 0) if isinstance(ip, BadAddress) else (ip.version, int(ip))
 
@@ -47,7 +47,7 @@ def _numeric(address: str) -> tuple[int, int]:
 _ORDERS: Final[dict[str, Callable[[Entry], list[Any]]]] = {
     "name": lambda entry: natural(entry.name),
     "state": lambda entry: [_WORST_FIRST.index(Severity(entry.severity)), entry.state],
-    "address": lambda entry: [*map(_numeric, entry.addresses)],
+    "address": lambda entry: [*map(_address_sort_key, entry.addresses)],
     "pool": lambda entry: natural(entry.pool) if entry.pool else [],
     "port": lambda entry: [natural(port)[1:] for port in entry.ports],
     "node": lambda entry: [*map(natural, entry.nodes)],

@@ -90,7 +90,7 @@ class Strip:
     def cells(self) -> Sequence[Run]:
         """Return a pool usage bar's cells: one per address up to `MAX_CELLS`, else ranges."""
         if sum(run.count for run in self.runs) <= MAX_CELLS:
-            return [cell for run in self.runs for cell in _singly(run)]
+            return [cell for run in self.runs for cell in _split_into_addresses(run)]
         if len(self.runs) <= MAX_CELLS:
             return self.runs
         groups = (list(group) for _, group in groupby(self.runs, key=lambda run: run.use))
@@ -102,8 +102,8 @@ class Strip:
 
 def pool_strips(decisions: Decisions) -> dict[PoolName, list[Strip]]:
     """Return the usage bars of all pools, including invalid ones, in the order of their names."""
-    pools, held = decisions.pools.pools, _held(decisions)
-    used = sorted((_reserved(decisions) | held).values(), key=_position)
+    pools, held = decisions.pools.pools, _assigned_runs(decisions)
+    used = sorted((_reserved_runs(decisions) | held).values(), key=_position)
     strips: dict[PoolName, list[Strip]] = {name: [] for name in pools.invalid}
     for name, pool in pools.pools.items():
         excluded = _spans(pool.rules.excluded)
@@ -111,12 +111,12 @@ def pool_strips(decisions: Decisions) -> dict[PoolName, list[Strip]]:
             Strip(entry.text, list(_runs(pool, entry, used, excluded))) for entry in pool.entries
         ]
     if pools.is_frozen:
-        for name, runs in _frozen(decisions, held).items():
+        for name, runs in _frozen_runs(decisions, held).items():
             strips.setdefault(name, []).append(Strip("in no valid pool", runs))
     return dict(sorted(strips.items()))
 
 
-def _held(decisions: Decisions) -> dict[IPAddress, Run]:
+def _assigned_runs(decisions: Decisions) -> dict[IPAddress, Run]:
     users: dict[IPAddress, list[str]] = {}
     for key, service in decisions.snapshot.services.items():
         if service.is_load_balancer and decisions.view.announces(service):
@@ -129,7 +129,7 @@ def _held(decisions: Decisions) -> dict[IPAddress, Run]:
     }
 
 
-def _reserved(decisions: Decisions) -> dict[IPAddress, Run]:
+def _reserved_runs(decisions: Decisions) -> dict[IPAddress, Run]:
     snapshot, view = decisions.snapshot, decisions.view
     groups = (
         *(
@@ -153,7 +153,7 @@ def _reserved(decisions: Decisions) -> dict[IPAddress, Run]:
     return {ip: Run(ip, ip, Use.RESERVED, note=note) for ip, note in notes.items()}
 
 
-def _frozen(decisions: Decisions, held: dict[IPAddress, Run]) -> dict[PoolName, list[Run]]:
+def _frozen_runs(decisions: Decisions, held: dict[IPAddress, Run]) -> dict[PoolName, list[Run]]:
     origins = {
         str(key): service.allocated_from for key, service in decisions.snapshot.services.items()
     }
@@ -169,10 +169,10 @@ def _runs(pool: Pool, entry: AddressEntry, used: list[Run], excluded: list[_Span
         start = bisect_left(used, (version, first), key=_position)
         following = first
         for run in used[start : bisect_right(used, (version, last), key=_position)]:
-            yield from _between(pool, (version, following, int(run.first) - 1), excluded)
+            yield from _split_unassigned(pool, (version, following, int(run.first) - 1), excluded)
             yield run
             following = int(run.first) + 1
-        yield from _between(pool, (version, following, last), excluded)
+        yield from _split_unassigned(pool, (version, following, last), excluded)
 
 
 def _spans(prefixes: Iterable[IPNetwork]) -> list[_Span]:
@@ -188,7 +188,7 @@ def _spans(prefixes: Iterable[IPNetwork]) -> list[_Span]:
     return spans
 
 
-def _between(pool: Pool, span: _Span, excluded: list[_Span]) -> Iterator[Run]:
+def _split_unassigned(pool: Pool, span: _Span, excluded: list[_Span]) -> Iterator[Run]:
     """Split an unassigned part of a pool into ranges of free and of reserved addresses."""
     version, following, last = span
     address = IPv4Address if version == 4 else IPv6Address
@@ -197,14 +197,14 @@ def _between(pool: Pool, span: _Span, excluded: list[_Span]) -> Iterator[Run]:
         start : bisect_right(excluded, (version, last), key=itemgetter(0, 1))
     ]:
         begin, end = max(low, following), min(high, last)
-        yield from _unused(pool, version, following, begin - 1)
+        yield from _unused_runs(pool, version, following, begin - 1)
         if begin <= end:
             yield Run(address(begin), address(end), Use.RESERVED, end - begin + 1, note=_EXCLUDED)
         following = end + 1
-    yield from _unused(pool, version, following, last)
+    yield from _unused_runs(pool, version, following, last)
 
 
-def _unused(pool: Pool, version: int, first: int, last: int) -> Iterator[Run]:
+def _unused_runs(pool: Pool, version: int, first: int, last: int) -> Iterator[Run]:
     if first > last:
         return
     address = IPv4Address if version == 4 else IPv6Address
@@ -220,7 +220,7 @@ def _unused(pool: Pool, version: int, first: int, last: int) -> Iterator[Run]:
             yield Run(ips[0], ips[-1], use, len(ips), note=_BUGGY if is_skipped else "")
 
 
-def _singly(run: Run) -> Iterator[Run]:
+def _split_into_addresses(run: Run) -> Iterator[Run]:
     for offset in range(run.count):
         yield replace(run, first=run.first + offset, last=run.first + offset, count=1)
 

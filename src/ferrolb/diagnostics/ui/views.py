@@ -132,10 +132,10 @@ class Views:
         """The page of one IP address: its diagnosis, its Services and its moves between nodes."""
         ip = parse_address(question.name)
         if isinstance(ip, BadAddress):
-            answer = _not_known(f"{quote_short(question.name)} is not an address.")
+            answer = _unknown_answer(f"{quote_short(question.name)} is not an address.")
             return {"answer": answer, "entries": (), "changes": ()}
         keys = users_of(self._decisions, ip)
-        unread = None if keys else self._unread(POOL_KIND)
+        unread = None if keys else self._read_failure_answer(POOL_KIND)
         return {
             "answer": unread or self._adapt(explain_address(self._overview.census.examination, ip)),
             "entries": [self._overview.services[key] for key in keys],
@@ -146,7 +146,7 @@ class Views:
         """The usage bars and the explanations of all pools."""
         page = _page(list(self._overview.pools), question, _POOLS)
         answers = {name: self._explain_pool(name) for name in page.rows}
-        return {"page": page, "answers": answers, "unread": self._unread(POOL_KIND)}
+        return {"page": page, "answers": answers, "unread": self._read_failure_answer(POOL_KIND)}
 
     def pool(self, question: Question) -> _Values:
         """The page of one pool: its diagnosis, and its addresses as usage bars and as a table."""
@@ -174,14 +174,14 @@ class Views:
                 for name in page.rows
             },
             "latest": latest,
-            "unread": self._unread("Node"),
+            "unread": self._read_failure_answer("Node"),
         }
 
     def node(self, question: Question) -> _Values:
         """The page of one node: its diagnosis, its Services, and address moves to and from it."""
         name = NodeName(question.name)
         return {
-            "answer": self._unread("Node")
+            "answer": self._read_failure_answer("Node")
             or self._adapt(explain_node(self._overview.census.examination, name)),
             "page": _page(self._overview.by_node.get(name, []), question),
             "incidents": [
@@ -199,7 +199,7 @@ class Views:
             for row in page.rows
             for name, cell in self._overview.sessions[row].items()
         }
-        unread = self._unread("Node", PEER_KIND)
+        unread = self._read_failure_answer("Node", PEER_KIND)
         names = [
             text_at(peer, "metadata", "name") for peer in self._decisions.snapshot.own(PEER_KIND)
         ]
@@ -242,16 +242,16 @@ class Views:
         return complete_moves(self._overview, self._logged)
 
     def _explain_pool(self, name: PoolName) -> Answer:
-        unread = self._unread(POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND)
+        unread = self._read_failure_answer(POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND)
         return unread or self._adapt(explain_pool(self._overview.census.examination, name))
 
-    def _unread(self, *kinds: str) -> Answer | None:
+    def _read_failure_answer(self, *kinds: str) -> Answer | None:
         unread = self._decisions.snapshot.unread
         why = "; ".join(unread[kind] for kind in kinds if kind in unread)
-        return _not_known(f"The answer is not known: {why}.") if why else None
+        return _unknown_answer(f"The answer is not known: {why}.") if why else None
 
 
-def _not_known(sentence: str) -> Answer:
+def _unknown_answer(sentence: str) -> Answer:
     return Answer(severity=Severity.UNKNOWN, code="", verdict=sentence)
 
 

@@ -95,28 +95,28 @@ class Examination:
     def on_path(self, path: Path) -> list[Finding]:
         """Return the findings about the objects on which a Service depends."""
         names = ("", *path.get(Kind.SERVICE, ()))
-        places = sorted({at for name in names for at in self._by_service.get(name, ())})
-        return [self._all[at] for at in places if self._all[at].lies_on(path)]
+        places = sorted({at for name in names for at in self._positions_by_service.get(name, ())})
+        return [self._all_findings[at] for at in places if self._all_findings[at].lies_on(path)]
 
     def remarks(self, about: Path, known: Iterable[Finding]) -> list[Cause]:
         """Return an output line per finding about these objects, except for the `known` codes."""
         codes = {finding.code for finding in known}
         return [
             finding.as_cause("not known" if finding.entry.is_uncertain else "also")
-            for finding in self._all
+            for finding in self._all_findings
             if finding.code not in codes
             and any(name in about.get(kind, ()) for kind, name in finding.objects)
         ]
 
     @cached_property
-    def _all(self) -> list[Finding]:
+    def _all_findings(self) -> list[Finding]:
         return self.findings()
 
     @cached_property
-    def _by_service(self) -> dict[str, list[int]]:
-        """Where in `_all` the findings about each Service are; under "", those that name none."""
+    def _positions_by_service(self) -> dict[str, list[int]]:
+        """Indexes into `_all_findings` by Service; under "", the findings that name none."""
         places: dict[str, list[int]] = {}
-        for at, finding in enumerate(self._all):
+        for at, finding in enumerate(self._all_findings):
             for name in finding.names(Kind.SERVICE) or [""]:
                 places.setdefault(name, []).append(at)
         return places

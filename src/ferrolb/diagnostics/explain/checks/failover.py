@@ -79,7 +79,7 @@ def _obstacles_to_dropping(decisions: Decisions) -> Iterator[Finding]:
     keys = sorted(key for key in labels if labels[key] == "true")
     if not keys:
         return
-    if why := _why_off(decisions):
+    if why := _why_dropping_is_off(decisions):
         yield of_failover.DROPPING_IS_OFF(service=keys, why=why)
         return
     yield from _missing_bindings(decisions, keys)
@@ -88,7 +88,7 @@ def _obstacles_to_dropping(decisions: Decisions) -> Iterator[Finding]:
         yield of_failover.SINGLE_CONTROLLER(service=keys, host=min(hosts))
 
 
-def _why_off(decisions: Decisions) -> str:
+def _why_dropping_is_off(decisions: Decisions) -> str:
     if not _reporters(decisions):
         return "the speakers lack --drop-dead-endpoints, or fast failover"
     state = decisions.snapshot.state("controller")

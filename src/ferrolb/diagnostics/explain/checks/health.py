@@ -117,7 +117,7 @@ def _api_access(decisions: Decisions) -> Iterator[Finding]:
         yield found.rated(Severity.ERROR)
 
 
-def _announced_twice(decisions: Decisions) -> Iterator[Finding]:
+def _duplicate_announcements(decisions: Decisions) -> Iterator[Finding]:
     """Yield findings for addresses that several nodes keep announcing at the same time.
 
     At least two speakers must report the conflict: a single report may be a stale one that a dead
@@ -218,7 +218,7 @@ def _as_warning(found: Finding | None) -> Finding | None:
     return found and found.rated(Severity.WARNING)
 
 
-ANNOUNCERS: Final = Check("announcers", _announced_twice, needs_facts=True)
+ANNOUNCERS: Final = Check("announcers", _duplicate_announcements, needs_facts=True)
 LEADER: Final = Check("leader", _leader)
 POOL_USAGE: Final = Check("pool usage", _full_pools)
 

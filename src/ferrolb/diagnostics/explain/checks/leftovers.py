@@ -43,7 +43,7 @@ def _leftovers(decisions: Decisions) -> Iterator[Finding | None]:
     # the classes are unknown before the installation, and afterwards a key comes too late
     is_installed = snapshot.installation.is_found or snapshot.state("controller") is not None
     sharers = set()
-    for ip, group in _shared_without_key(services if is_installed else pooled):
+    for ip, group in _groups_sharing_without_key(services if is_installed else pooled):
         sharers |= {service.key for service in group}
         yield _give_key(ip, group)
     is_other_gone = running_load_balancer(decisions) is None
@@ -69,7 +69,9 @@ def _has_pool(decisions: Decisions, service: Service) -> bool:
     )
 
 
-def _shared_without_key(services: Sequence[Service]) -> Iterator[tuple[IPAddress, list[Service]]]:
+def _groups_sharing_without_key(
+    services: Sequence[Service],
+) -> Iterator[tuple[IPAddress, list[Service]]]:
     """Yield each group of Services to which another program has given one address."""
     users: dict[IPAddress, list[Service]] = {}
     for service in services:

@@ -51,7 +51,7 @@ class _Node:
 
     def wireless(self) -> Iterator[Finding]:
         # without a pool in any subnet, assume the interface with the Node's address
-        used = [interface for interface, _ in self._used()] or filter(
+        used = [interface for interface, _ in self._interfaces_with_pools()] or filter(
             self._is_main, self._facts.interfaces
         )
         working = [interface for interface in used if interface.can_announce]
@@ -64,7 +64,9 @@ class _Node:
 
     def carrier(self) -> Iterator[Finding]:
         down = {
-            interface.name: pools for interface, pools in self._used() if not interface.has_carrier
+            interface.name: pools
+            for interface, pools in self._interfaces_with_pools()
+            if not interface.has_carrier
         }
         for name, pools in sorted(down.items()):
             yield of_layer2.NO_CARRIER(node=self._facts.node, pool=pools, name=name)
@@ -81,16 +83,16 @@ class _Node:
 
         The default route is assumed to use the interface with the Node's address.
         """
-        for name, pools in self._filtered(is_certain=True).items():
+        for name, pools in self._pools_behind_rp_filter(is_certain=True).items():
             yield of_layer2.RP_FILTER_WITHOUT_ADDRESS(node=self._facts.node, pool=pools, name=name)
         if not any(map(self._is_main, self._facts.interfaces)):
             return
-        for interface, pools in self._used():
+        for interface, pools in self._interfaces_with_pools():
             if interface.rp_filter == 1 and not self._is_main(interface):
                 yield of_layer2.STRICT_RP_FILTER(
                     node=self._facts.node, pool=pools, name=interface.name
                 )
-        for interface, peer in self._towards_routers():
+        for interface, peer in self._router_interfaces():
             if interface.rp_filter == 1 and not self._is_main(interface):
                 yield of_layer2.STRICT_RP_FILTER_TO_ROUTER(
                     node=self._facts.node, peer=peer, name=interface.name
@@ -99,7 +101,7 @@ class _Node:
     def possible_rp_filter(self) -> Iterator[Finding]:
         """Yield findings for interfaces without IPv4 whose `rp_filter` may drop requests."""
         node, filtering = self._name, self._facts.filtering_interfaces
-        for name, pools in self._filtered(is_certain=False).items():
+        for name, pools in self._pools_behind_rp_filter(is_certain=False).items():
             yield of_layer2.MAYBE_RP_FILTER_WITHOUT_ADDRESS(node=node, pool=pools, name=name)
         is_known = node in self._decisions.snapshot.nodes
         for peer in self._decisions.bgp(node).peers if filtering and is_known else ():
@@ -108,7 +110,7 @@ class _Node:
                     node=node, peer=peer.name, name=peer.interface
                 )
 
-    def _filtered(self, *, is_certain: bool) -> dict[str, set[str]]:
+    def _pools_behind_rp_filter(self, *, is_certain: bool) -> dict[str, set[str]]:
         """Return the IPv4 pools served by each interface that has `rp_filter` but no address.
 
         With `is_certain`, return the pools whose L2Advertisement names only such interfaces, so
@@ -139,14 +141,14 @@ class _Node:
             for pool, _ in self._served
             if any(prefix.version == 4 for prefix in pool.prefixes)
         }
-        for interface, pools in self._used():
+        for interface, pools in self._interfaces_with_pools():
             if not interface.forwards and pools & ipv4:
                 yield of_layer2.NO_FORWARDING(node=node, pool=pools & ipv4, name=interface.name)
-        for interface, peer in self._towards_routers():
+        for interface, peer in self._router_interfaces():
             if not interface.forwards:
                 yield of_layer2.NO_FORWARDING_FROM_ROUTER(node=node, peer=peer, name=interface.name)
 
-    def _towards_routers(self) -> Iterator[tuple[InterfaceFacts, str]]:
+    def _router_interfaces(self) -> Iterator[tuple[InterfaceFacts, str]]:
         """Yield the interfaces that have a router in an IPv4 subnet, each with that BGPPeer."""
         for session in self._facts.sessions:
             ip = parse_address(session.address)
@@ -156,7 +158,7 @@ class _Node:
                     for interface in segment.interfaces_for(self._facts, ip)
                 )
 
-    def _used(self) -> Iterator[tuple[InterfaceFacts, set[str]]]:
+    def _interfaces_with_pools(self) -> Iterator[tuple[InterfaceFacts, set[str]]]:
         """Yield the interfaces with the pools that lie in their subnets or are bound to them."""
         for interface in self._facts.interfaces:
             subnets = _networks(interface.subnets)
@@ -176,7 +178,7 @@ class _Node:
         return _overlap(_networks(map(str, self._addresses)), _networks(interface.subnets))
 
 
-def _of_each_node(name: str, check: Callable[[_Node], Iterable[Finding]]) -> Check:
+def _per_node_check(name: str, check: Callable[[_Node], Iterable[Finding]]) -> Check:
     def run(decisions: Decisions) -> list[Finding]:
         return on_nodes(
             (node, found)
@@ -288,7 +290,7 @@ def _overlap(prefixes: Iterable[IPNetwork], others: list[IPNetwork]) -> bool:
     )
 
 
-POSSIBLE_RP_FILTER: Final = _of_each_node("possible rp_filter", _Node.possible_rp_filter)
+POSSIBLE_RP_FILTER: Final = _per_node_check("possible rp_filter", _Node.possible_rp_filter)
 """The check for interfaces without an IPv4 address, whose `rp_filter` may drop clients' requests.
 
 Only `ferrolb explain` shows it, because such an interface is usually just unused.
@@ -301,10 +303,10 @@ NETWORK: Final = (
     Check("node addresses", _node_addresses, (POOL_KIND, "Node"), needs_installation=True),
     Check("reservations", _reservations, (POOL_KIND, "Namespace"), needs_installation=True),
     Check("subnets", _subnets, _RULES, needs_facts=True),
-    _of_each_node("carrier", _Node.carrier),
-    _of_each_node("Wi-Fi", _Node.wireless),
-    _of_each_node("rp_filter", _Node.rp_filter),
-    _of_each_node("forwarding", _Node.forwarding),
+    _per_node_check("carrier", _Node.carrier),
+    _per_node_check("Wi-Fi", _Node.wireless),
+    _per_node_check("rp_filter", _Node.rp_filter),
+    _per_node_check("forwarding", _Node.forwarding),
     Check("gossip settings", _gossip_settings, needs_facts=True),
     ECHO,
 )

@@ -45,7 +45,10 @@ def is_ping_wanted(decisions: Decisions, service: Service, nodes: Iterable[NodeN
     layer2 = decisions.view.advertisements_for(service, pool)
     return any(
         any(one.answers_ping and node in one.nodes for one in layer2)
-        or any(one.selects(service.labels) for one in _pinged_by_bgp(decisions, node, [pool]))
+        or any(
+            one.selects(service.labels)
+            for one in _bgp_advertisements_with_ping(decisions, node, [pool])
+        )
         for node in nodes
     )
 
@@ -61,11 +64,11 @@ def ineffective_annotations(decisions: Decisions) -> list[Finding]:
     return on_nodes(
         (node, found)
         for node in _announcers(decisions)
-        for found in _ineffective(decisions, node, annotated.values())
+        for found in _ineffective_annotations(decisions, node, annotated.values())
     )
 
 
-def _ineffective(
+def _ineffective_annotations(
     decisions: Decisions, node: NodeName, annotated: Iterable[L2Advertisement]
 ) -> Iterator[Finding]:
     snapshot, facts = decisions.snapshot, decisions.facts[node].replies
@@ -76,13 +79,17 @@ def _ineffective(
         routing, ping = facts.routing_obstacle or rights, facts.ping_obstacle or rights
     for advertisement in (one for one in annotated if node in one.nodes):
         ref = kubectl.own_ref(snapshot, L2_ADVERTISEMENT_KIND, advertisement.name)
-        if bridge and bridge in _towards_routers(decisions.facts[node], advertisement):
+        if bridge and bridge in _reply_via_interfaces(decisions.facts[node], advertisement):
             yield of_replies.ROUTED_BY_OVN(node=node, ref=ref, bridge=bridge)
-        elif advertisement.reply_via and (obstacle := routing or _of_routers(advertisement, facts)):
+        elif advertisement.reply_via and (
+            obstacle := routing or _router_problem(advertisement, facts)
+        ):
             yield of_replies.NOT_ROUTED(node=node, ref=ref, obstacle=obstacle)
         if advertisement.answers_ping and ping:
             yield of_replies.NO_PING(node=node, ref=ref, obstacle=ping)
-    routed = _pinged_by_bgp(decisions, node, decisions.view.routed_pools) if ping else ()
+    routed = (
+        _bgp_advertisements_with_ping(decisions, node, decisions.view.routed_pools) if ping else ()
+    )
     for name in sorted({one.name for one in routed}):
         ref = kubectl.own_ref(snapshot, BGP_ADVERTISEMENT_KIND, name)
         yield of_replies.NO_PING(node=node, ref=ref, obstacle=ping)
@@ -102,10 +109,10 @@ def _bypassing_bridge(facts: NodeFacts) -> str:
     return "" if ovn is None or ovn.routes_via_host else ovn.bridge
 
 
-def _towards_routers(facts: NodeFacts, advertisement: L2Advertisement) -> set[str]:
+def _reply_via_interfaces(facts: NodeFacts, advertisement: L2Advertisement) -> set[str]:
     """Return the interfaces that the speaker chooses for an advertisement's `reply-via`."""
     subnets = {one.name: segment.subnets_of(one) for one in facts.interfaces if one.can_announce}
-    for name in _named(facts, advertisement):
+    for name in _named_interfaces(facts, advertisement):
         subnets.setdefault(name, [])
     return {
         name
@@ -114,7 +121,7 @@ def _towards_routers(facts: NodeFacts, advertisement: L2Advertisement) -> set[st
     }
 
 
-def _of_routers(advertisement: L2Advertisement, facts: ReplyFacts | None) -> str:
+def _router_problem(advertisement: L2Advertisement, facts: ReplyFacts | None) -> str:
     """Return why a speaker cannot use this advertisement's routers; else ""."""
     if facts is None:
         return ""
@@ -124,7 +131,7 @@ def _of_routers(advertisement: L2Advertisement, facts: ReplyFacts | None) -> str
     return "; ".join(obstacle for router, obstacle in facts.router_obstacles if router in routers)
 
 
-def _pinged_by_bgp(
+def _bgp_advertisements_with_ping(
     decisions: Decisions, node: NodeName, pools: Iterable[PoolName]
 ) -> list[BgpAdvertisement]:
     snapshot = decisions.snapshot
@@ -141,7 +148,7 @@ def _asymmetric_replies(decisions: Decisions) -> list[Finding]:
         (node, found)
         for node in _announcers(decisions)
         for name, pool in view.pools.pools.items()
-        for found in _asymmetric(
+        for found in _asymmetry_findings(
             decisions.facts[node],
             pool,
             [one for one in view.advertisements_of_pool(name) if node in one.nodes],
@@ -149,7 +156,7 @@ def _asymmetric_replies(decisions: Decisions) -> list[Finding]:
     )
 
 
-def _asymmetric(
+def _asymmetry_findings(
     facts: NodeFacts, pool: Pool, advertisements: list[L2Advertisement]
 ) -> Iterator[Finding]:
     cured = {router.version for one in advertisements for router in one.reply_via}
@@ -157,7 +164,7 @@ def _asymmetric(
     entry = of_replies.ASYMMETRIC_WITH_OBSTACLE if obstacle else of_replies.ASYMMETRIC
     for advertisement in advertisements:
         for routing in (one for one in facts.routing if one.version not in cured):
-            if names := _off_default_route(facts, routing, pool, advertisement):
+            if names := _asymmetric_interfaces(facts, routing, pool, advertisement):
                 yield entry(
                     node=facts.node,
                     pool=pool.name,
@@ -170,7 +177,7 @@ def _asymmetric(
                 break
 
 
-def _off_default_route(
+def _asymmetric_interfaces(
     facts: NodeFacts, routing: RoutingFacts, pool: Pool, advertisement: L2Advertisement
 ) -> set[str]:
     """Return the interfaces on which a pool's requests arrive, if their replies take another."""
@@ -178,22 +185,24 @@ def _off_default_route(
     found = {
         name
         for start in starts
-        for name in _arriving_beside(routing.default_interface, facts, advertisement, start)
+        for name in _other_ingress_interfaces(
+            routing.default_interface, facts, advertisement, start
+        )
     }
     return found - {*routing.policy_routed, _bypassing_bridge(facts)}
 
 
-def _arriving_beside(
+def _other_ingress_interfaces(
     usual: str, facts: NodeFacts, advertisement: L2Advertisement, ip: IPAddress
 ) -> set[str]:
     """Return the interfaces on which requests for an address arrive, unless `usual` may be one."""
-    named = _named(facts, advertisement)
+    named = _named_interfaces(facts, advertisement)
     near = {one.name for one in segment.interfaces_for(facts, ip) if one.can_announce}
     arriving = (near & named or named) if advertisement.interfaces else near
     return set() if usual in near | arriving else arriving
 
 
-def _named(facts: NodeFacts, advertisement: L2Advertisement) -> set[str]:
+def _named_interfaces(facts: NodeFacts, advertisement: L2Advertisement) -> set[str]:
     return set(advertisement.interfaces).difference(facts.lost_interfaces)
 
 
@@ -203,12 +212,12 @@ def reply_path_needs_endpoints(decisions: Decisions) -> bool:
     return has_bypass and any(service.is_local for service in decisions.snapshot.services.values())
 
 
-def _local_off_bridge(decisions: Decisions) -> list[Finding]:
+def _local_off_bridge_findings(decisions: Decisions) -> list[Finding]:
     """Return a finding for each Service whose Pods' replies miss the host's translation."""
     nodes = {node for node in _announcers(decisions) if _bypassing_bridge(decisions.facts[node])}
     snapshot = decisions.snapshot
     return on_nodes(
-        (node, _off_bridge(decisions, service, node))
+        (node, _off_bridge_finding(decisions, service, node))
         for key, service in snapshot.services.items()
         if service.is_local and key in snapshot.endpoints
         for node in sorted(nodes & snapshot.endpoints[key].nodes)
@@ -221,13 +230,13 @@ def _has_host_network_pod(snapshot: Snapshot, service: Service, node: NodeName) 
     return any(str(ip) in samples for ip in snapshot.node_addresses.get(node, ()))
 
 
-def _off_bridge(decisions: Decisions, service: Service, node: NodeName) -> Finding | None:
+def _off_bridge_finding(decisions: Decisions, service: Service, node: NodeName) -> Finding | None:
     facts = decisions.facts[node]
     bridge = _bypassing_bridge(facts)
     advertisements = advertisements_in_force(service, decisions.view)
     for advertisement in (one for one in advertisements if node in one.nodes):
         for ip in addresses_of(service):
-            if names := _arriving_beside(bridge, facts, advertisement, ip):
+            if names := _other_ingress_interfaces(bridge, facts, advertisement, ip):
                 return of_replies.LOCAL_OFF_BRIDGE(
                     service=str(service.key),
                     layer2=advertisement.name,
@@ -239,7 +248,7 @@ def _off_bridge(decisions: Decisions, service: Service, node: NodeName) -> Findi
 
 
 def _reply_paths(decisions: Decisions) -> list[Finding]:
-    return [*_local_off_bridge(decisions), *_asymmetric_replies(decisions)]
+    return [*_local_off_bridge_findings(decisions), *_asymmetric_replies(decisions)]
 
 
 def _announcers(decisions: Decisions) -> list[NodeName]:

@@ -32,7 +32,7 @@ def _uneven_spreads(decisions: Decisions) -> Iterator[Finding]:
         for advertisement in of_pool
     ):
         return
-    for name, addresses in sorted(_by_advertisement(decisions).items()):
+    for name, addresses in sorted(_addresses_by_advertisement(decisions).items()):
         loads = Counter(held.node for held in addresses.values())
         gap, fullest, emptiest = max(
             ((loads[old] - loads[new], old, new) for old, new in _moves(addresses.values())),
@@ -50,7 +50,7 @@ def _uneven_spreads(decisions: Decisions) -> Iterator[Finding]:
             )
 
 
-def _by_advertisement(decisions: Decisions) -> dict[str, dict[IPAddress, _Held]]:
+def _addresses_by_advertisement(decisions: Decisions) -> dict[str, dict[IPAddress, _Held]]:
     """Return by L2Advertisement with `spread` its addresses, each with its node.
 
     A shared address counts once, as does a dual-stack pair.

@@ -31,7 +31,7 @@ def additions(migration: Migration, crds: Iterable[JsonObject]) -> list[JsonObje
     return [
         *(obj for program in Program for obj in _roles(migration, program)),
         *(
-            _marked(migration, crd)
+            _with_helm_ownership(migration, crd)
             for crd in crds
             if object_at(crd, "spec", "names").get("kind") in missing
         ),
@@ -92,7 +92,7 @@ def _policy_rule(rule: Rule) -> JsonObject:
     return found
 
 
-def _marked(migration: Migration, crd: JsonObject) -> JsonObject:
+def _with_helm_ownership(migration: Migration, crd: JsonObject) -> JsonObject:
     """Give a CRD to the Helm release, if any. Helm refuses a later chart that has it otherwise."""
     marks = migration.workloads[0].marks if migration.workloads else {}
     owner = {key: marks[key] for key in _HELM_OWNER if key in marks}

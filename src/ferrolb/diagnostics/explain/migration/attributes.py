@@ -79,7 +79,7 @@ def _local_preference(snapshot: Snapshot, *, now: int, then: int) -> Iterator[Fi
     value = now or _LOWEST_PREFERENCE
     fix = [kubectl.patch_spec(ref, {"localPref": value}) for ref in unset]
     if len(fix) > 1:
-        fix = _without_webhook(snapshot, fix)
+        fix = _with_webhook_paused(snapshot, fix)
     fix += [kubectl.edit(ref, f"give its bgpAdvertisements localPref {value}") for ref in legacy]
     if value != now and value in preferences.values():
         fix.insert(0, advice("first add 1 to each localPref that is set, so that the order stays"))
@@ -97,7 +97,7 @@ def _legacy_pools_without_preference(snapshot: Snapshot) -> list[ObjectRef]:
     return found
 
 
-def _without_webhook(snapshot: Snapshot, commands: list[str]) -> list[str]:
+def _with_webhook_paused(snapshot: Snapshot, commands: list[str]) -> list[str]:
     """Add the commands that pause the advertisements' webhook meanwhile, if it is registered."""
 
     def select(registration: Json, selector: Json) -> str:

@@ -29,7 +29,7 @@ _BUILD_SEPARATOR: Final = re.compile(r"-(?=[0-9a-f]{12}$)")
 def changes_for_switch(migration: Migration, installer: Installer) -> list[str]:
     """Return the changes that replace MetalLB, as comments."""
     if not migration.has_chart_in_git:
-        return _as_commit(installer, _kustomize_images(migration))
+        return _commit_advice(installer, _kustomize_images(migration))
     repository, _, tag = migration.image.rpartition(":")
     registry = repository.rpartition("/")[0]
     if registry in {"", "localhost"}:
@@ -40,7 +40,7 @@ def changes_for_switch(migration: Migration, installer: Installer) -> list[str]:
         lines.append("values: set frrk8s.enabled: true")
     if any(speaker.is_replaced_at_once for speaker in migration.speakers):
         lines.append(f"values: set speaker.{_AT_ONCE}")
-    return _as_commit(installer, lines)
+    return _commit_advice(installer, lines)
 
 
 def changes_for_way_back(
@@ -57,7 +57,7 @@ def changes_for_way_back(
         lines = [f"replace the manifest of FerroLB by that of {release}"]
     if any(has_other_key(migration, speaker, release) for speaker in migration.speakers):
         lines.append(f"{release} has another gossip key, so give the speakers {_AT_ONCE}")
-    commit = _as_commit(installer, lines)
+    commit = _commit_advice(installer, lines)
     if any(map(to_one_replica, migration.controllers)):
         return [advice("in Git, first give the controller replicas: 1, and sync"), *commit]
     return commit
@@ -93,6 +93,6 @@ def _kustomize_images(migration: Migration) -> list[str]:
     return lines
 
 
-def _as_commit(installer: Installer, lines: list[str]) -> list[str]:
+def _commit_advice(installer: Installer, lines: list[str]) -> list[str]:
     heading = advice(f"in Git, change {installer} in one commit:")
     return [heading, *(advice(f"  {line}") for line in lines)]

@@ -53,7 +53,7 @@ def losses(decisions: Decisions) -> Iterator[Finding]:
     classes = served_classes(snapshot.installation.lb_class)
     if classes[1:]:
         yield of_migration.SEVERAL_CLASSES(classes=describe_classes(classes))
-    for name, objects in sorted(_annotated(snapshot).items()):
+    for name, objects in sorted(_objects_by_annotation(snapshot).items()):
         yield of_migration.ANNOTATION_LOST(annotation=name, objects=objects)
 
 
@@ -65,7 +65,7 @@ def _needs_opt_in(decisions: Decisions, service: Service) -> bool:
     return len({claim_of(sharer).terms.backend for sharer in (service, *partners)}) > 1
 
 
-def _annotated(snapshot: Snapshot) -> dict[str, list[str]]:
+def _objects_by_annotation(snapshot: Snapshot) -> dict[str, list[str]]:
     """Return the objects that have each of FerroLB's own annotations."""
     found = defaultdict(list)
     for kind in _ANNOTATED:

@@ -94,13 +94,15 @@ def check_migration(migration: Migration, *, ignore: Collection[str], is_live: b
     unread = migration.snapshot.unread
     refused = [unread[kind] for kind in _NEEDED if is_live and kind in unread]
     if refused:
-        return _not_known(of_answers.NOT_READABLE.code, f"The answer is not known: {refused[0]}.")
+        return _unknown_answer(
+            of_answers.NOT_READABLE.code, f"The answer is not known: {refused[0]}."
+        )
     if not migration.workloads and not migration.has_operator:
-        return _not_found(migration)
+        return _not_found_answer(migration)
     if migration.workloads and all(
         is_ferrolb(workload.pod.image) for workload in migration.workloads
     ):
-        return _finished(
+        return _with_start_commands(
             migration, _as_answer(of_migration.SWITCHED(namespace=_namespace(migration)))
         )
     all_findings = [
@@ -124,7 +126,7 @@ def check_migration(migration: Migration, *, ignore: Collection[str], is_live: b
         + f": {counted(findings) or 'no obstacle'}{ignored}.",
         causes=as_causes(findings),
         do=() if severity is Severity.ERROR else tuple(_switch_steps(migration)),
-        unknown=_unknown(migration),
+        unknown=_unchecked_items(migration),
         details={
             "images": {workload.ref.name: workload.pod.image for workload in migration.workloads}
         },
@@ -137,15 +139,15 @@ def check_way_back(migration: Migration, *, ignore: Collection[str] = ()) -> Ans
     needs_history = not (migration.olm_owner or migration.gitops)  # both know MetalLB's images
     for kind in (*_WORKLOADS, *(_REVISIONS if needs_history else ())):
         if kind in unread:
-            return _not_known(
+            return _unknown_answer(
                 of_answers.NOT_READABLE.code, f"The answer is not known: {unread[kind]}."
             )
     if not migration.workloads:
-        return _not_found(migration)
+        return _not_found_answer(migration)
     ours = [workload for workload in migration.workloads if is_ferrolb(workload.pod.image)]
     if not ours:
         verdict = f"The images in {_namespace(migration)} are already MetalLB's."
-        return _finished(
+        return _with_start_commands(
             migration, Answer(severity=Severity.OK, code=of_answers.WORKS.code, verdict=verdict)
         )
     with_revisions = [] if migration.olm_owner else ours
@@ -196,12 +198,12 @@ def _back_steps(migration: Migration, former: list[tuple[Workload, tuple[int, st
     return back_commands(migration, former)
 
 
-def _finished(migration: Migration, answer: Answer) -> Answer:
+def _with_start_commands(migration: Migration, answer: Answer) -> Answer:
     """Add the last step to the answer that the images are in place, if the speakers are stopped."""
     return replace(answer, do=tuple(start_commands(migration)))
 
 
-def _unknown(migration: Migration) -> tuple[str, ...]:
+def _unchecked_items(migration: Migration) -> tuple[str, ...]:
     lines = sorted(set(migration.snapshot.unread.values()))
     if not migration.release:
         lines.append("MetalLB's version, so the obstacles of 0.13 and 0.14 are not checked")
@@ -219,14 +221,14 @@ def _namespace(migration: Migration) -> str:
     return migration.snapshot.installation.namespace or "the files"
 
 
-def _not_found(migration: Migration) -> Answer:
+def _not_found_answer(migration: Migration) -> Answer:
     others = migration.snapshot.installation.others
     hint = f"; try -n {min(others)}" if others else ""
     text = f"There is no Deployment or DaemonSet of MetalLB in {_namespace(migration)}{hint}."
-    return _not_known(of_answers.NOT_FOUND.code, text)
+    return _unknown_answer(of_answers.NOT_FOUND.code, text)
 
 
-def _not_known(code: str, verdict: str) -> Answer:
+def _unknown_answer(code: str, verdict: str) -> Answer:
     return Answer(severity=Severity.UNKNOWN, code=code, verdict=verdict)
 
 

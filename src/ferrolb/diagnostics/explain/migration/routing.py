@@ -47,7 +47,7 @@ def frr_mode(migration: Migration) -> Iterator[Finding]:
         if migration.has_chart_in_git or not (has_bfd and has_frr):  # our chart removes FRR
             yield of_migration.FRR_UNUSED()
         elif not workload.owner:
-            yield of_migration.BFD_PORTS_TAKEN(fix=_without_frr(migration, workload))
+            yield of_migration.BFD_PORTS_TAKEN(fix=_remove_frr_command(migration, workload))
         elif migration.release.lacks(releases.FRR_K8S):
             yield of_migration.BFD_PORTS_STAY_TAKEN()
         else:
@@ -55,7 +55,7 @@ def frr_mode(migration: Migration) -> Iterator[Finding]:
             yield of_migration.OPERATOR_BFD_PORTS_TAKEN(fix=fix)
 
 
-def _without_frr(migration: Migration, speaker: Workload) -> str:
+def _remove_frr_command(migration: Migration, speaker: Workload) -> str:
     """Return the command that removes FRR's containers and switches the speakers' image.
 
     Both happen in one patch, because MetalLB has no BGP without those containers.

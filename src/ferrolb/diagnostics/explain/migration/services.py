@@ -69,7 +69,7 @@ def old_annotations(migration: Migration) -> Iterator[Finding]:
     """Yield findings for deprecated annotations, unless the installed MetalLB needs them."""
     if not migration.release.has(releases.NEW_ANNOTATIONS):
         return
-    for service in _served(migration):
+    for service in _handled_services(migration):
         renamed: dict[str, str | None] = {}
         for name in _REQUESTS:
             if name.legacy in service.annotations:
@@ -133,7 +133,7 @@ def announcers(migration: Migration) -> Iterator[Finding]:
     before = decisions.election.by_metallb()
     after = decisions.election.under(decisions.current_rules)
     changes: defaultdict[tuple[Entry, str], list[ServiceKey]] = defaultdict(list)
-    for service in _served(migration):
+    for service in _handled_services(migration):
         owner = before.layer2(service)[0].verdict().leader
         if owner is None:
             continue
@@ -160,7 +160,7 @@ def _change(contest: Contest, owner: NodeName) -> tuple[Entry, str] | None:
     return entry, reason.forecast.format(owner)
 
 
-def _served(migration: Migration) -> list[Service]:
+def _handled_services(migration: Migration) -> list[Service]:
     services, view = migration.snapshot.services, migration.decisions.view
     return [
         service

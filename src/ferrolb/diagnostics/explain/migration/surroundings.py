@@ -35,8 +35,8 @@ def rights(migration: Migration) -> Iterator[Finding]:
     """Yield findings for missing RBAC permissions that controller or speakers need to start."""
     for workload in migration.workloads:
         program = workload.pod.component
-        everywhere = _granted(migration, workload, "ClusterRoleBinding")
-        here = everywhere + _granted(migration, workload, "RoleBinding")
+        everywhere = _granted_rules(migration, workload, "ClusterRoleBinding")
+        here = everywhere + _granted_rules(migration, workload, "RoleBinding")
         for rule in RULES:
             granted = here if rule.is_namespaced else everywhere
             if rule.program == program and rule.is_essential and not _allows(granted, rule):
@@ -45,7 +45,7 @@ def rights(migration: Migration) -> Iterator[Finding]:
                 )
 
 
-def _granted(migration: Migration, workload: Workload, binding_kind: str) -> list[Json]:
+def _granted_rules(migration: Migration, workload: Workload, binding_kind: str) -> list[Json]:
     def objects(kind: str) -> list[JsonObject]:
         everywhere = list(migration.snapshot.objects.get(kind, ()))
         return everywhere if kind.startswith("Cluster") else migration.snapshot.own(kind)

@@ -122,7 +122,7 @@ def back_commands(
     """Return the commands that roll controller and speakers back to their MetalLB revisions."""
     if migration.has_operator:
         images = {workload.pod.component: image for workload, (_, image) in former}
-        return _back_by_operator(migration, images)
+        return _operator_rollback_commands(migration, images)
     lines = list(filter(None, map(to_one_replica, migration.controllers)))
     for workload, (number, image) in former:
         release = releases.release_of_image(image)
@@ -142,7 +142,7 @@ def has_other_key(migration: Migration, speaker: Workload, release: releases.Rel
     )
 
 
-def _back_by_operator(migration: Migration, images: Mapping[str, str]) -> list[str]:
+def _operator_rollback_commands(migration: Migration, images: Mapping[str, str]) -> list[str]:
     if migration.olm_owner:
         # an image in the Subscription would override those of all later releases
         release = migration.release

@@ -67,7 +67,8 @@ class ApiSource:
             label_selector=selector_of(query.labels),
             field_selector=selector_of(query.fields),
         )
-        path, what = resource.path(query.namespace or None), f"the list of {resource.plural}"
+        path = resource.path(query.namespace or None)
+        what = f"the list of {resource.plural}"
         pages = [page async for page in each_page(self.client, path, options, what=what)]
         return Listing([item for items, _ in pages for item in items], version=pages[-1][1])
 

@@ -154,7 +154,8 @@ class Members:
 
     def lines(self, name: str, *, limit: int) -> Iterator[bytes]:
         """Yield the lines of one file; raise `DamageError`, also after `limit` bytes."""
-        where, size = f"{name} in {self._path}", 0
+        where = f"{name} in {self._path}"
+        size = 0
         try:
             with self._open(name) as file:
                 for line in iter(partial(file.readline, _MAX_LINE_BYTES), b""):

@@ -255,7 +255,8 @@ class _Draft:
         )
 
     def _step(self, target: Target, written: JsonObject) -> Step:
-        resource, live = PLANNED[target.kind], self._stored[target.kind].get(target)
+        resource = PLANNED[target.kind]
+        live = self._stored[target.kind].get(target)
         if resource.group == _GROUP:
             plan.check_fields(written, _definition(resource))
             written = plan.convert_version(written, resource.api_version)

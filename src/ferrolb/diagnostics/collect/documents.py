@@ -99,7 +99,9 @@ def _parse(text: str, *, is_typed: bool) -> list[Json]:
 
 def _parse_json(text: str) -> list[Json]:
     """Parse one JSON value, or several in a row as jq writes them."""
-    documents, end, decoder = [], 0, json.JSONDecoder(parse_float=parse_number)
+    documents = []
+    end = 0
+    decoder = json.JSONDecoder(parse_float=parse_number)
     while start := _NOT_SPACE.search(text, end):
         document, end = decoder.raw_decode(text, start.start())
         documents.append(document)

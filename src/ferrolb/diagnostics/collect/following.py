@@ -45,15 +45,20 @@ async def follow_answers(
     Raises:
         SurveyError: the first answer failed, or waiting cannot help.
     """
-    source, clock = LiveSource(client), asyncio.get_running_loop().time
-    has_answered, outage, failures, lost = False, None, 0, 0
+    source = LiveSource(client)
+    clock = asyncio.get_running_loop().time
+    has_answered = False
+    outage = None
+    failures = 0
+    lost = 0
     try:
         while True:
             source.changed.clear()
             began = clock()
             try:
                 answer: T | Answer = await question(Survey(source, lb_namespace=lb_namespace))
-                has_answered, outage = True, None
+                has_answered = True
+                outage = None
             except SurveyError as error:
                 # a starting API server refuses requests until it has read the roles
                 if not has_answered or error.code in {"notWatchable", "unauthorized"}:

@@ -55,7 +55,8 @@ def read_file(path: Path, *, json_limit: int = MAX_INPUT_BYTES) -> bytes:
     """
     try:
         with path.open("rb") as file:
-            info, limit = os.fstat(file.fileno()), MAX_INPUT_BYTES
+            info = os.fstat(file.fileno())
+            limit = MAX_INPUT_BYTES
             if stat.S_ISREG(info.st_mode) and _is_like_json(file.peek()):
                 limit = json_limit
             if info.st_size > limit:

@@ -184,7 +184,8 @@ def _problem(obj: JsonObject) -> str:
     for field in ("kind", "apiVersion", "metadata.name"):
         if not text_at(obj, *field.split(".")):
             return f"has no {field}"
-    group, meant = group_of(obj), _NAMES.get(kind.strip().lower())
+    group = group_of(obj)
+    meant = _NAMES.get(kind.strip().lower())
     if meant and (kind, group) != (meant.kind, meant.group) and is_typo(group, meant.group):
         is_known = group.lower() in ("", meant.group)
         unknown = "" if is_known else f"has the unknown API group {quote_short(group)}: it "

@@ -71,7 +71,8 @@ class MoveFeed:
 
     async def run(self) -> None:
         """Follow the logs until cancelled; failures appear in `Moves.unknown`."""
-        source, failures = LiveSource(self._client), 0
+        source = LiveSource(self._client)
+        failures = 0
         try:
             async with asyncio.TaskGroup() as group:
                 while True:
@@ -114,7 +115,8 @@ class MoveFeed:
             self._logs[pod.name] = log
         attempts = 0
         while True:
-            last, is_final = log.last, not pod.is_running
+            last = log.last
+            is_final = not pod.is_running
             try:
                 await self._stream(pod, log)
             except ApiError as error:

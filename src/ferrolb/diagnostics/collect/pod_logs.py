@@ -73,9 +73,11 @@ async def read_pod_logs(survey: Survey, client: ApiClient) -> tuple[list[Log], l
         pass  # `failures` names the unfinished logs
     absent = sorted({"controller", "speaker"} - {pod.component for pod in pods})
     if absent == ["controller"]:  # a lab's controller has no Pod, but a log of this name
-        log, pod = Log("controller"), replace(pods[0], name="controller", container="controller")
+        log = Log("controller")
+        pod = replace(pods[0], name="controller", container="controller")
         if not await read_log(client, pod, log) and log.entries:
-            logs[log.name], absent = log, []
+            logs[log.name] = log
+            absent = []
     unknown = describe_failures(failures) + [
         f"no Pod of a {component} was found" for component in absent
     ]

@@ -400,7 +400,8 @@ class Survey:
         return found
 
     def _add_services(self, objects: Iterable[kube.ServiceObject]) -> None:
-        services, refusals = dict(self._snapshot.services), dict(self._snapshot.refusals)
+        services = dict(self._snapshot.services)
+        refusals = dict(self._snapshot.refusals)
         for obj in objects:
             service = kube.service_from(obj)
             services[service.key] = service

@@ -51,7 +51,8 @@ class Redactor:
 
     def redact(self, obj: JsonObject) -> JsonObject:
         """Return an object with only the fields that commands read; it must have `kind`."""
-        kind, program = text_at(obj, "kind"), program_in(obj)
+        kind = text_at(obj, "kind")
+        program = program_in(obj)
         self._note_selectors(obj)
         if program:
             self._containers[_identity(kind, object_at(obj, "metadata"))] = program.container
@@ -73,8 +74,10 @@ class Redactor:
         self._labels.update(text_at(term, "key") for term in array_at(selector, "matchExpressions"))
 
     def _metadata(self, obj: JsonObject, *, is_program: bool) -> JsonObject:
-        kind, metadata = text_at(obj, "kind"), object_at(obj, "metadata")
-        kept, written = object_at(kept_fields.METADATA(metadata)), metadata.get("annotations")
+        kind = text_at(obj, "kind")
+        metadata = object_at(obj, "metadata")
+        kept = object_at(kept_fields.METADATA(metadata))
+        written = metadata.get("annotations")
         is_frr_k8s = kind == "DaemonSet" and "frr-k8s" in str(metadata)
         is_installed = is_program or is_frr_k8s or kind in kept_fields.OWN_KINDS
         marks = kept_fields.INSTALLER_MARKS if is_installed else only()

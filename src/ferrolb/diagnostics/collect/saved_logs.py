@@ -69,7 +69,8 @@ def read_saved_moves(root: Path) -> Moves:
 
 def _read_archived(archive: Archive) -> tuple[list[Log], list[str]]:
     logs: dict[str, Log] = {}
-    unknown, room = list(archive.index.missing_logs), MAX_SAVED_JSON_BYTES
+    unknown = list(archive.index.missing_logs)
+    room = MAX_SAVED_JSON_BYTES
     with archive.opened() as files:
         for name in archive.index.logs:
             pod = name.removeprefix("logs/").removesuffix(".log").removesuffix(".previous")

@@ -93,7 +93,8 @@ def _has_own_annotation(
 def _metallb_rule(
     state: Decisions, service: Service, *, ours: Verdict, theirs: frozenset[IPAddress]
 ) -> Rule | None:
-    held, wanted = addresses_shown(service), service.annotation(Annotation.ADDRESS_POOL)
+    held = addresses_shown(service)
+    wanted = service.annotation(Annotation.ADDRESS_POOL)
     if not theirs and wanted and not _spec(state, wanted):
         return Rule.MISSING_POOL
     if not theirs and held and not pool_mark(service) and ours.pool is None:

@@ -96,7 +96,8 @@ class AddressComparer:
     def configure(self, snapshot: Snapshot, *, now: float) -> None:
         """Update pools, nodes and MetalLB's state from a snapshot; its Services are ignored."""
         before, self._state = self._state.pools.pools.pools, Decisions(snapshot)
-        config, installation = self._state.pools, snapshot.installation
+        config = self._state.pools
+        installation = snapshot.installation
         for name, pool in config.pools.pools.items():
             if pool != before.get(name):
                 self.on_pool(name, now=now)
@@ -136,7 +137,8 @@ class AddressComparer:
         yield _CONTROLLER, self._extend_delay_if_idle(None, configuration, now)
 
     def _follow(self, change: _Change) -> Iterator[Compared]:
-        key, new = change.key, change.service
+        key = change.key
+        new = change.service
         old = self._services.pop(key, None)
         self._due.add(key)
         self._choices.expire(now=change.at)
@@ -195,7 +197,8 @@ class AddressComparer:
         rule = find_rule(self._state, service, ours=ours, theirs=theirs)
         if self._acceptance.is_stale:
             rule = rule or Rule.INVALID_OBJECT
-        wanted, tried_at = frozenset(ours.addresses), self._changed_at.get(key, -inf) - TRANSITION_S
+        wanted = frozenset(ours.addresses)
+        tried_at = self._changed_at.get(key, -inf) - TRANSITION_S
         if theirs < wanted and any(self._edited.get(ip, -inf) > tried_at for ip in wanted - theirs):
             rule = rule or Rule.NOT_RETRIED
         return address_difference(ours, theirs, rule)

@@ -98,7 +98,8 @@ class Ledger:
     def _keep_open(self, name: str, entry: _Entry) -> list[Difference]:
         if entry.result not in _DIFFERENT:
             return []
-        subject, known = entry.comparison.subject, self._open[entry.result]
+        subject = entry.comparison.subject
+        known = self._open[entry.result]
         is_new = (subject, name) not in known
         known[subject, name] = Difference(name=name, comparison=entry.comparison, since=entry.since)
         self.total[subject, entry.result] += is_new

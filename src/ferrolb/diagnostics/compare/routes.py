@@ -43,7 +43,8 @@ def read_frr_routes(configuration: Json) -> FrrRoutes:
     for router in array_at(configuration, "spec", "bgp", "routers"):
         for neighbor in array_at(router, "neighbors"):
             address = text_at(neighbor, "address") or text_at(neighbor, "interface")
-            name, out = _router(address, text_at(router, "vrf")), object_at(neighbor, "toAdvertise")
+            name = _router(address, text_at(router, "vrf"))
+            out = object_at(neighbor, "toAdvertise")
             groups = [(name, out.get("allowed"))] + [
                 (f"{name} {field} {object_at(entry).get(field)}", entry)
                 for key, field in (("withCommunity", "community"), ("withLocalPref", "localPref"))

@@ -75,7 +75,8 @@ def _soundness(answer: Answer) -> tuple[bool, bool]:
 
 
 def _unused_address_finding(decisions: Decisions, ip: IPAddress) -> Finding:
-    snapshot, pools = decisions.snapshot, decisions.pools.pools
+    snapshot = decisions.snapshot
+    pools = decisions.pools.pools
     for service in snapshot.services.values():
         if ip in service.external_ips and (
             found := unannounced_external_ip(decisions, service, ip)

@@ -41,7 +41,8 @@ def about_backends(snapshot: Snapshot, service: Service) -> Iterator[Finding]:
 def _target_port_finding(entry: Entry, service: Service, backends: Backends, port: Port) -> Finding:
     """Return a finding about a wrong `targetPort`, with a fix if the Pods offer only one port."""
     declared = sorted({pod_port for pod in backends.pods for pod_port in pod.ports}, key=str)
-    ref, fix = kubectl.ref_of(service), ""
+    ref = kubectl.ref_of(service)
+    fix = ""
     if (
         len(possible := [pod_port for pod_port in declared if pod_port.protocol == port.protocol])
         == 1

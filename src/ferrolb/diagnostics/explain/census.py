@@ -94,7 +94,8 @@ class Census:
 
     def suspects(self) -> list[Service]:
         """Return the Services to diagnose: all in a small cluster, else those that look faulty."""
-        services, is_small = self._snapshot.services, len(self.states) <= MAX_EXPLAINED
+        services = self._snapshot.services
+        is_small = len(self.states) <= MAX_EXPLAINED
         expected = State.UNKNOWN if self._only_assigns else State.SERVED
         keys = (
             key
@@ -151,7 +152,8 @@ class Census:
         than that, the first diagnosis "no endpoint" is repeated for all Services without
         endpoints, which do not count towards the limit.
         """
-        budget, idle = MAX_EXPLAINED, None
+        budget = MAX_EXPLAINED
+        idle = None
         for service in self.suspects():
             has_endpoint = self._snapshot.endpoints.get(service.key, Endpoints()).has_usable
             if idle and service.ingress and not has_endpoint and len(self.states) > MAX_EXPLAINED:
@@ -196,7 +198,8 @@ class Census:
         return State.UNKNOWN if problem and problem.severity is Severity.UNKNOWN else State.SILENT
 
     def _is_new(self, service: Service) -> bool:
-        now, created = self._snapshot.now, service.created
+        now = self._snapshot.now
+        created = service.created
         return now is not None and created is not None and (now - created).total_seconds() < NEW_S
 
     def _is_claimed(self, service: Service) -> bool:
@@ -207,7 +210,8 @@ class Census:
 
 def _summary(state: State, keys: list[ServiceKey], first: Diagnosis, problem: Finding) -> Finding:
     """Return one finding for Services with the same state and code, with the first as example."""
-    opening, key = first.opening, first.service.key
+    opening = first.opening
+    key = first.service.key
     if keys[1:] and state is State.WAITING:
         opening = f"{len(keys)} Services wait for an address, such as {key}:"
     elif keys[1:]:

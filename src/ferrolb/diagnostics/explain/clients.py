@@ -106,7 +106,8 @@ def _source_range_findings(service: Service, failed: Connection | None) -> Itera
     written = service.source_ranges or service.annotated_source_ranges
     field = "loadBalancerSourceRanges" if service.source_ranges else SOURCE_RANGES_ANNOTATION
     prefixes = {text: _prefix(text) for text in written}
-    key, ref = service.key, kubectl.ref_of(service)
+    key = service.key
+    ref = kubectl.ref_of(service)
     if bad := [text for text, prefix in prefixes.items() if prefix is None]:
         yield of_services.BAD_SOURCE_RANGES(service=key, field=field, ranges=bad, ref=ref)
     ranges = [prefix for prefix in prefixes.values() if prefix]

@@ -245,7 +245,8 @@ def unadvertised(decisions: Decisions, pool: PoolName) -> Finding:
 
 def advertisements_for(decisions: Decisions, pool: PoolName) -> set[ObjectRef]:
     """Return the advertisements that select a pool, and the invalid ones that may be meant to."""
-    snapshot, review = decisions.snapshot, decisions.review
+    snapshot = decisions.snapshot
+    review = decisions.review
     layer2 = [advertisement.name for advertisement in decisions.view.advertisements_of_pool(pool)]
     routed = [reach.advertisement.name for reach in review.reach.get(pool, ())]
     refs = {

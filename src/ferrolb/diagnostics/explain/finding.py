@@ -34,7 +34,8 @@ class Announcement:
 
 def not_found(kind: str, name: str, existing: Collection[str] = ()) -> Answer:
     """Return a command's result saying that the requested object does not exist."""
-    found, hint = of_answers.NOT_FOUND(kind=kind, name=name), explain_name(name, existing)
+    found = of_answers.NOT_FOUND(kind=kind, name=name)
+    hint = explain_name(name, existing)
     return Answer(
         severity=found.severity,
         code=found.code,

@@ -128,7 +128,8 @@ def _candidates(
     decisions: Decisions, services: Iterable[Service]
 ) -> Iterator[tuple[PoolName, NodeName, bool]]:
     """Yield the nodes that may announce some Service of a pool, and whether they fail it."""
-    view, seen = decisions.view, set[object]()
+    view = decisions.view
+    seen = set[object]()
     for service in services:
         ips = addresses_of(service) if view.announces(service) else ()
         if not ips or (pool := view.pool_of(service, ips)) is None:

@@ -199,7 +199,8 @@ class Layer2:
         self, decision: Announce, leader: NodeName, nodes: tuple[NodeName, ...]
     ) -> Iterator[Finding | None]:
         """Yield a finding or None for each possible layer 2 fault, causes before symptoms."""
-        decisions, facts = self._decisions, self._decisions.facts.get(leader)
+        decisions = self._decisions
+        facts = self._decisions.facts.get(leader)
         if not nodes and (stopped := speaker_problem(decisions, leader)):
             yield stopped.after(f"on the elected node {leader}")
         if facts and (not nodes or leader in nodes):
@@ -258,10 +259,8 @@ class Layer2:
             return (
                 None if asked is None or asked.asked else self._outside_subnets_finding(facts, ip)
             )
-        name, named = (
-            inside[0].name,
-            {interface.name for interface in facts.interfaces if rule.admits(interface.name)},
-        )
+        name = inside[0].name
+        named = {interface.name for interface in facts.interfaces if rule.admits(interface.name)}
         # the counters may be from before the advertisement named interfaces in other subnets
         is_elsewhere = bool(rule.names) and named.issuperset(rule.names or ()) and name not in named
         if (asked is None or asked.answered) and not is_elsewhere:
@@ -272,7 +271,8 @@ class Layer2:
         return of_layer2.WRONG_INTERFACE(node=facts.node, name=name, ref=ref, fix=fix)
 
     def _outside_subnets_finding(self, facts: NodeFacts, ip: IPAddress) -> Finding | None:
-        decisions, pools = self._decisions, self._decisions.pools.pools.pools
+        decisions = self._decisions
+        pools = self._decisions.pools.pools.pools
         protocol = "ARP" if ip.version == 4 else "NDP"
         causes = [
             Cause(
@@ -326,7 +326,8 @@ class Layer2:
             for advertisement in self._selecting
             if elected.node in advertisement.nodes
         )
-        ref, names = self._ref(advertisement.name), set[str]()
+        ref = self._ref(advertisement.name)
+        names = set[str]()
         for node, facts in self._decisions.facts.items():
             usable = [
                 interface.name

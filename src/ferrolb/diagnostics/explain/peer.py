@@ -35,7 +35,8 @@ The keys are the problems' severities, worst first; `{}` stands for the affected
 def explain_peer(examination: Examination, name: str) -> Answer:
     """Return which nodes have a session with a router, and why the others have none."""
     decisions = examination.decisions
-    snapshot, subject = decisions.snapshot, f"BGPPeer {quote(name)}"
+    snapshot = decisions.snapshot
+    subject = f"BGPPeer {quote(name)}"
     ref = kubectl.own_ref(snapshot, PEER_KIND, name)
     earlier = served_by_earlier(decisions, ref)
     found = misplaced(snapshot, PEER_KIND, name) or invalid(

@@ -186,7 +186,8 @@ def _reservation_finding(
     decisions: Decisions, service: Service, outcome: Outcome
 ) -> Finding | None:
     """Return why a Service does not get its reserved addresses, if it waits for those."""
-    pools, verdict = decisions.pools.pools, outcome.verdict
+    pools = decisions.pools.pools
+    verdict = outcome.verdict
     requested = address_request_of(service, pools)
     if requested.ips or not (requested.reserved and verdict.pools):
         return None
@@ -263,13 +264,15 @@ def _no_pools_finding(decisions: Decisions) -> Finding:
 def _no_suitable_pool_finding(
     decisions: Decisions, service: Service, verdicts: list[PoolVerdict]
 ) -> Finding:
-    snapshot, pools = decisions.snapshot, decisions.pools.pools.pools
+    snapshot = decisions.snapshot
+    pools = decisions.pools.pools.pools
     verdicts = sorted(verdicts, key=partial(_pool_sort_key, decisions, service))
     first = verdicts[0]
     invalid = invalid_pool(decisions, first.pool)
     if invalid and first.pool in decisions.pools.pools.invalid:
         return invalid
-    pool, ref = pools[first.pool], kubectl.own_ref(snapshot, POOL_KIND, first.pool)
+    pool = pools[first.pool]
+    ref = kubectl.own_ref(snapshot, POOL_KIND, first.pool)
     missing = missing_namespaces(snapshot, first.pool)
     fix: str | tuple[str, ...] = requests.remedy(decisions, service)
     why = first.text

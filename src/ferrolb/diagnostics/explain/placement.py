@@ -79,7 +79,8 @@ def _holders(decisions: Decisions, parts: Sequence[Contest]) -> list[NodeName | 
 def _ignored_placement_finding(
     decisions: Decisions, service: Service, pool: PoolName
 ) -> Finding | None:
-    view, ips = decisions.view, addresses_of(service)
+    view = decisions.view
+    ips = addresses_of(service)
     selecting = view.advertisements_for(service, pool)
     if Rules.PLACEMENT in view.rules:
         is_slow = bool(decisions.facts) and Rules.FAILBACK not in view.rules

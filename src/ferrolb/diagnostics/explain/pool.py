@@ -42,7 +42,8 @@ if TYPE_CHECKING:
 def explain_pool(examination: Examination, name: PoolName) -> Answer:
     """Return the answer of `ferrolb explain pool`: whether it is valid, free and announced."""
     decisions = examination.decisions
-    snapshot, pools = decisions.snapshot, decisions.pools.pools.pools
+    snapshot = decisions.snapshot
+    pools = decisions.pools.pools.pools
     if found := misplaced(snapshot, POOL_KIND, name) or invalid_pool(decisions, name):
         return answer_of(found, snapshot, "The")
     webhook = unreached_webhook(decisions)
@@ -53,7 +54,8 @@ def explain_pool(examination: Examination, name: PoolName) -> Answer:
             else not_found("pool", name, pools)
         )
     ref = kubectl.own_ref(snapshot, POOL_KIND, name)
-    usage, lines = usage_of(decisions, name), list(_describe(decisions, pools[name]))
+    usage = usage_of(decisions, name)
+    lines = list(_describe(decisions, pools[name]))
     problems = [
         finding
         for finding in (

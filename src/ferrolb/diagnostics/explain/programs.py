@@ -163,7 +163,8 @@ def program_remarks(decisions: Decisions) -> Iterator[Finding]:
     The problems are those ConfigurationState conditions with status False that no other finding
     covers.
     """
-    snapshot, installation = decisions.snapshot, decisions.snapshot.installation
+    snapshot = decisions.snapshot
+    installation = decisions.snapshot.installation
     for _, message in _other_conditions(snapshot, "controller"):
         yield of_programs.CONTROLLER_REMARK(message=message)
     yield from on_nodes(
@@ -345,10 +346,8 @@ def _is_controller(template: JsonObject) -> bool:
 
 
 def _is_held(snapshot: Snapshot, lease: JsonObject) -> bool:
-    duration_s, since_s = (
-        lease.get("leaseDurationSeconds"),
-        age_s(snapshot, text_at(lease, "renewTime")),
-    )
+    duration_s = lease.get("leaseDurationSeconds")
+    since_s = age_s(snapshot, text_at(lease, "renewTime"))
     is_expired = isinstance(duration_s, int) and since_s is not None and since_s > duration_s
     return bool(lease.get("holderIdentity")) and not is_expired
 

@@ -56,7 +56,8 @@ def ignored_requests(decisions: Decisions, service: Service, outcome: Outcome) -
 def bad_request(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
     """Return a finding on why the IP address that a Service requests cannot be parsed."""
     if source := address_request_of(service, decisions.pools.pools).source:
-        why, ref = outcome.verdict.explanation, kubectl.ref_of(service)
+        why = outcome.verdict.explanation
+        ref = kubectl.ref_of(service)
         return of_services.BAD_OWN_REQUEST(service=service.key, why=why, ref=ref, source=source)
     text = service.annotation(Annotation.LOAD_BALANCER_IPS) or service.load_balancer_ip
     fix: tuple[str, ...] = ()
@@ -72,11 +73,9 @@ def bad_request(decisions: Decisions, service: Service, outcome: Outcome) -> Fin
 
 def not_in_pool(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
     """Return why no pool assigns the requested address."""
-    ips, pools, verdict = (
-        address_request_of(service, decisions.pools.pools).ips,
-        decisions.pools.pools,
-        outcome.verdict,
-    )
+    ips = address_request_of(service, decisions.pools.pools).ips
+    pools = decisions.pools.pools
+    verdict = outcome.verdict
     withheld = pools.why_withheld(ips)
     if withheld and (found := invalid_pool(decisions, withheld.pool)):
         return found
@@ -96,10 +95,8 @@ def not_in_pool(decisions: Decisions, service: Service, outcome: Outcome) -> Fin
 
 def taken(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
     """Return why the Service may not share the requested address with its holders."""
-    reason, ips = (
-        outcome.verdict.reason,
-        set(address_request_of(service, decisions.pools.pools).ips),
-    )
+    reason = outcome.verdict.reason
+    ips = set(address_request_of(service, decisions.pools.pools).ips)
     why, fix = outcome.verdict.cause or outcome.verdict.explanation, remedy(decisions, service)
     holders = [
         holder
@@ -171,8 +168,10 @@ def _share(service: Service, other: Service, holders: Sequence[Service]) -> tupl
 
 
 def _missing_pool(decisions: Decisions, service: Service) -> Finding:
-    wanted, pools = service.annotation(Annotation.ADDRESS_POOL), decisions.pools.pools.pools
-    meant, start = nearest_name(wanted, pools), Edit(service)
+    wanted = service.annotation(Annotation.ADDRESS_POOL)
+    pools = decisions.pools.pools.pools
+    meant = nearest_name(wanted, pools)
+    start = Edit(service)
     edit = start.annotated(Annotation.ADDRESS_POOL, meant) if meant else start.to_pool(None)
     return misplaced(decisions.snapshot, POOL_KIND, wanted) or of_services.POOL_NOT_FOUND(
         service=service.key, name=wanted, hint=explain_name(wanted, pools), fix=edit.careful().lines

@@ -192,7 +192,8 @@ class Routing:
         return kubectl.patch_spec(ref, {"dualStackAddressFamily": True})
 
     def _exclusion_finding(self, node: NodeName, reason: WithholdReason) -> Finding:
-        decisions, kind = self._decisions, BGP_ADVERTISEMENT_KIND
+        decisions = self._decisions
+        kind = BGP_ADVERTISEMENT_KIND
         config = decisions.bgp(node)
         own = config.advertisements_of(self._pool)
         others = config.other_by_pool.get(self._pool)
@@ -247,7 +248,9 @@ class Routing:
 
 def no_peer(decisions: Decisions, node: NodeName, *, advertisement: BgpAdvertisement) -> Finding:
     """Return why an advertisement has no BGPPeer on a node."""
-    snapshot, config, named = decisions.snapshot, decisions.bgp(node), sorted(advertisement.peers)
+    snapshot = decisions.snapshot
+    config = decisions.bgp(node)
+    named = sorted(advertisement.peers)
     errors = [error for error in config.errors if advertisement.allows(error.object.name)]
     if any(error.object.kind == PEER_KIND for error in errors):
         profiles = {

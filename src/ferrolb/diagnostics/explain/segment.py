@@ -272,7 +272,8 @@ def unannounced_external_ip(
 def questions(facts: NodeFacts, ips: Sequence[IPAddress]) -> Iterator[Cause]:
     """Yield a line for each address on how many ARP or NDP requests the node got for it."""
     for ip in ips:
-        protocol, since = "ARP" if ip.version == 4 else "NDP", time_of(facts.started)
+        protocol = "ARP" if ip.version == 4 else "NDP"
+        since = time_of(facts.started)
         if (found := facts.questions_for(ip)) is None:
             outside = "" if interfaces_for(facts, ip) else f"; {ip} is outside its subnets"
             yield Cause(

@@ -240,7 +240,9 @@ def _path(decisions: Decisions, service: Service, ways: Sequence[Announcement]) 
 
     The nodes in the result are those that announce the Service, or all nodes if none does.
     """
-    snapshot, view, ips = decisions.snapshot, decisions.view, addresses_of(service)
+    snapshot = decisions.snapshot
+    view = decisions.view
+    ips = addresses_of(service)
     path: dict[Kind, Collection[str]] = {
         Kind.SERVICE: [str(service.key)],
         Kind.CONTROLLER: ["controller"],
@@ -280,7 +282,9 @@ def _path(decisions: Decisions, service: Service, ways: Sequence[Announcement]) 
 
 
 def _unhandled_service_finding(decisions: Decisions, service: Service) -> Finding | None:
-    key, ref, installation = service.key, kubectl.ref_of(service), decisions.snapshot.installation
+    key = service.key
+    ref = kubectl.ref_of(service)
+    installation = decisions.snapshot.installation
     back: JsonObject = {"type": "LoadBalancer"}
     classes = served_classes(installation.lb_class)
     if "" not in classes:
@@ -361,8 +365,11 @@ def _unwritten_status_finding(
 
 
 def _announcements(decisions: Decisions, service: Service) -> list[Announcement]:
-    snapshot, view, ips = decisions.snapshot, decisions.view, addresses_of(service)
-    endpoints, unread = snapshot.endpoints.get(service.key, Endpoints()), snapshot.unread.keys()
+    snapshot = decisions.snapshot
+    view = decisions.view
+    ips = addresses_of(service)
+    endpoints = snapshot.endpoints.get(service.key, Endpoints())
+    unread = snapshot.unread.keys()
     knows_rules = unread.isdisjoint({POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND})
     if "EndpointSlice" in unread:
         endpoints = Endpoints(has_usable=True, nodes=frozenset(snapshot.nodes))
@@ -425,7 +432,8 @@ def _reported_announcement(decisions: Decisions, service: Service) -> Announceme
             session.is_up and session.peer in peers for session in decisions.facts[node].sessions
         )
     ]
-    layer2, ips = snapshot.layer2.get(service.key, {}), addresses_of(service)
+    layer2 = snapshot.layer2.get(service.key, {})
+    ips = addresses_of(service)
     # a speaker that crashes leaves its status objects behind
     stopped = {
         node: found

@@ -100,10 +100,12 @@ def session_of(decisions: Decisions, node: NodeName, peer: str) -> SessionFacts 
 
 def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Finding:
     """Return a finding on a node's BGP session with a peer: that it is up (OK), or why not."""
-    snapshot, facts = decisions.snapshot, decisions.facts.get(node)
+    snapshot = decisions.snapshot
+    facts = decisions.facts.get(node)
     if stopped := speaker_problem(decisions, node):
         return stopped
-    session, router = session_of(decisions, node, peer.name), peer.address or peer.interface
+    session = session_of(decisions, node, peer.name)
+    router = peer.address or peer.interface
     if session is None:
         is_unknown = facts is None or facts.is_frr_k8s or "sessions" in facts.truncated
         entry = of_answers.SESSION_UNKNOWN if is_unknown else of_nodes.SESSION_NOT_STARTED

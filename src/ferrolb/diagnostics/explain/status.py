@@ -143,7 +143,8 @@ def current_findings(census: Census, reached: Collection[ServiceKey] = ()) -> li
     `reached` are the Services to which a client has connected.
     """
     examination = census.examination
-    snapshot, found = examination.decisions.snapshot, examination.findings(STATUS)
+    snapshot = examination.decisions.snapshot
+    found = examination.findings(STATUS)
     if why := unread(snapshot):
         found.append(of_answers.NOT_READABLE(why=why))
     elif not snapshot.installation.is_found:
@@ -209,7 +210,8 @@ def _pool(decisions: Decisions, name: PoolName) -> JsonObject:
 
 
 def _services(decisions: Decisions, census: Census) -> tuple[str, JsonObject]:
-    counts, moved = census.counts(), recent_moves(decisions)
+    counts = census.counts()
+    moved = recent_moves(decisions)
     always = (State.SERVED, State.WAITING, State.SILENT)
     line = ", ".join(
         f"{counts[state]} {state.label}" for state in State if counts[state] or state in always
@@ -226,7 +228,8 @@ def _services(decisions: Decisions, census: Census) -> tuple[str, JsonObject]:
 
 
 def _controllers(decisions: Decisions) -> tuple[str, JsonObject]:
-    pods, leader = decisions.snapshot.installation.controllers, lease_holder(decisions.snapshot)
+    pods = decisions.snapshot.installation.controllers
+    leader = lease_holder(decisions.snapshot)
     line, values = _programs(decisions, [pod.is_ready for pod in pods], map(_tag, pods))
     return f"{line}; leader {leader}" if leader else line, values | {"leader": leader or None}
 

@@ -103,7 +103,8 @@ def route_cause(record: Record) -> tuple[str, str]:
 
 def refusal_cause(record: Record, *, follows_because: bool = True) -> tuple[str, str]:
     """Return why the controller has assigned no address."""
-    inputs, reason = record.inputs, record.reason
+    inputs = record.inputs
+    reason = record.reason
     requested = ", ".join(inputs.request.ips)
     full = [name for name, pool in inputs.pools.items() if pool.full]
     if reason in {"noFreeAddress", "sharingRefused", "portInUse"} and full:

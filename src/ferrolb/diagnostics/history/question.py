@@ -69,7 +69,8 @@ def explain_past(
         return _unknown_answer("ambiguous", text)
     subject, changes = next(iter(found.items()), (subject, []))
     groups = _group_changes(change for change in changes if change.code not in ignore)
-    main, since = _choose(groups, subject, moment), min(starts.values())
+    main = _choose(groups, subject, moment)
+    since = min(starts.values())
     if moment.end < since:
         answer = _unknown_answer(
             "beforeLogs", f"The logs do not go back to {moment.full(moment.at)}."
@@ -195,10 +196,8 @@ def _group_changes(changes: Iterable[Change]) -> list[list[Change]]:
     latest: dict[tuple[str, str], list[Change]] = {}
     previous: dict[tuple[str, str], list[Change]] = {}
     for change in changes:
-        group, own = (
-            latest.get((change.what, change.why)),
-            previous.get((change.service, change.node)),
-        )
+        group = latest.get((change.what, change.why))
+        own = previous.get((change.service, change.node))
         is_overtaken = group and own and own is not group and own[0].at >= group[0].at
         if group is None or is_overtaken or change.at - group[0].at > _TOGETHER:
             group = latest[change.what, change.why] = []
@@ -237,7 +236,8 @@ def _choose(groups: list[list[Change]], subject: Subject, moment: Moment) -> lis
 
 def _answer(group: list[Change], subject: Subject, moment: Moment) -> Answer:
     change = group[0]
-    verdict, is_wrong = f"At {moment.full(change.at)} {_sentence(group)}.", change.is_fault
+    verdict = f"At {moment.full(change.at)} {_sentence(group)}."
+    is_wrong = change.is_fault
     if group[-1].at < moment.start:
         is_wrong = change.lasts_until(moment.at)
         when = "Still unresolved:" if is_wrong else "Before,"

@@ -90,7 +90,8 @@ def _route(record: Record, addresses: Sequence[str]) -> tuple[str, str]:
 def _announcement_inputs(
     record: Record, addresses: Sequence[str]
 ) -> tuple[Service, Endpoints, View]:
-    inputs, pool = record.inputs, PoolName(record.pool)
+    inputs = record.inputs
+    pool = PoolName(record.pool)
     all_nodes = frozenset(map(NodeName, inputs.nodes))
 
     def having(*words: str) -> frozenset[NodeName]:
@@ -153,8 +154,10 @@ def _assign(record: Record, addresses: Sequence[str]) -> tuple[str, str]:
 
     The results name only the pool, because the log does not say which addresses were free.
     """
-    inputs, engine = record.inputs, Engine()
-    request, service = inputs.request, _service(_KEY, inputs.request)
+    inputs = record.inputs
+    engine = Engine()
+    request = inputs.request
+    service = _service(_KEY, inputs.request)
     pools = {PoolName(name): _pool(PoolName(name), pool) for name, pool in inputs.pools.items()}
     engine.set_pools(PoolSet(pools=pools))
     holders = []

@@ -188,7 +188,8 @@ class _Timeline:
             self.changes.append(self._pools[record.name])
 
     def add_decision(self, change: Change) -> None:
-        record, name = change.record, change.service
+        record = change.record
+        name = change.service
         if record.reason == "serviceDeleted":
             self._announced.pop(name, None)
             self._routes[record.by].pop(name, None)
@@ -208,7 +209,9 @@ class _Timeline:
 
     def _on_speaker(self, change: Change) -> None:
         record = change.record
-        node, state, last = record.name, record.state, self._speakers.get(record.name)
+        node = record.name
+        state = record.state
+        last = self._speakers.get(record.name)
         was = "" if last is None else last.record.state
         if state == "silent" and self._reporters("crashed", node, change.at):
             return
@@ -267,7 +270,8 @@ class _Timeline:
         self.changes.append(replace(change, node=record.by))
 
     def _assignment(self, change: Change) -> Change:
-        record, old = change.record, ", ".join(change.record.before)
+        record = change.record
+        old = ", ".join(change.record.before)
         pool = self._pools.get(record.source)
         edit = pool.what if old and pool and change.at - pool.at < _TOGETHER else ""
         if change.addresses:
@@ -288,7 +292,8 @@ class _Timeline:
         return _fault(replace(change, code=code, why=why), what, is_fault=code not in INTENDED)
 
     def _on_layer2(self, change: Change) -> None:
-        record, first = change.record, "".join(change.addresses[:1])
+        record = change.record
+        first = "".join(change.addresses[:1])
         own = self._announced.setdefault(change.service, {})
         # only such a record can be about one of several addresses, each with its own node
         is_part = bool(first) and record.inputs.has("partial")

@@ -174,7 +174,8 @@ class _Observer:
                     await self._client.patch(
                         path, {"data": {"verdict": self._report.verdict(), "summary.json": summary}}
                     )
-                    written, failure = summary, ""
+                    written = summary
+                    failure = ""
                 except kube.ApiError as error:
                     if error.message != failure:
                         get_logger().warning("cannot write the summary", error=error.message)
@@ -182,7 +183,8 @@ class _Observer:
             await asyncio.sleep(_PUBLISH_S)
 
     async def _compare(self) -> None:
-        now, before = self._clock(), self._unwatched_since
+        now = self._clock()
+        before = self._unwatched_since
         self._unwatched_since = {
             resource: before.get(resource, now) for resource in self._unwatched_resources()
         }

@@ -82,7 +82,8 @@ class Report(Collector):
 
     def summary(self) -> str:
         """Return the comparison with MetalLB as JSON; it changes only when a result does."""
-        observation, ledger = self._observation, self._ledger
+        observation = self._observation
+        ledger = self._ledger
         content = {
             "kind": "ObserverSummary",
             "component": observation.component,
@@ -108,11 +109,13 @@ class Report(Collector):
         return json.dumps(content, indent=2) + "\n"
 
     def _current_counts(self) -> dict[Result, int]:
-        subjects, counts = self._observation.subjects, self._ledger.current
+        subjects = self._observation.subjects
+        counts = self._ledger.current
         return {result: sum(counts[subject, result] for subject in subjects) for result in Result}
 
     def _total(self) -> dict[Result, int]:
-        subjects, counts = self._observation.subjects, self._ledger.total
+        subjects = self._observation.subjects
+        counts = self._ledger.total
         return {
             result: sum(counts[subject, result] for subject in subjects) for result in _DIFFERENT
         }

@@ -92,7 +92,8 @@ class Assignments:
 
     def set_service(self, key: ServiceKey, service: Service | None) -> None:
         """Simulate that a Service is applied, keeping its status; None deletes it."""
-        engine, old = self._engine, self.services.pop(key, None)
+        engine = self._engine
+        old = self.services.pop(key, None)
         if service is not None:
             ingress = old.ingress if old and service.is_load_balancer else ()
             service = _with_status(service, ingress, old.allocated_from if old else None)
@@ -176,7 +177,8 @@ class Assignments:
         return writing
 
     def _write(self, engine: Engine, outcome: Outcome) -> None:
-        key, ingress = outcome.key, tuple(Ingress(ip=ip) for ip in outcome.addresses)
+        key = outcome.key
+        ingress = tuple(Ingress(ip=ip) for ip in outcome.addresses)
         new = set(outcome.addresses).difference(self.services[key].addresses_in_status)
         self.services[key] = _with_status(self.services[key], ingress, outcome.pool)
         if key not in self.writes or not self.writes[key].outcome.verdict.loss:

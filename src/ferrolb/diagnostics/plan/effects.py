@@ -118,7 +118,8 @@ class Comparison:
         self, key: ServiceKey, now: Placement, then: Placement
     ) -> tuple[EffectCode, str]:
         outcome = self.assignments.outcomes[key]
-        verdict, write = outcome.verdict, self.assignments.writes.get(key)
+        verdict = outcome.verdict
+        write = self.assignments.writes.get(key)
         loss = write.outcome.verdict.loss if write else ""
         if not then.addresses:
             code = EffectCode.ADDRESS_LOST if now.addresses else EffectCode.NO_ADDRESS

@@ -21,7 +21,9 @@ _POOL_INPUTS: Final = frozenset({POOL_KIND, LEGACY_POOL_KIND, COMMUNITY_KIND, "N
 
 def predict(before: Decisions, change: Change) -> tuple[Decisions, Assignments]:
     """Return the cluster's state after a planned change, and the simulated address assignments."""
-    snapshot, pools, assignments = before.snapshot, before.pools, Assignments(before)
+    snapshot = before.snapshot
+    pools = before.pools
+    assignments = Assignments(before)
     for step in change.steps:
         kind, namespace, name = step.target
         if kind == "Service":

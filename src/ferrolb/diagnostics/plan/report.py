@@ -241,7 +241,8 @@ def _unmet_requests(comparison: Comparison) -> Iterator[Cause]:
     for key, outcome in sorted(comparison.assignments.outcomes.items()):
         if key not in after:
             continue
-        name, verdict = str(key), outcome.verdict
+        name = str(key)
+        verdict = outcome.verdict
         if (missing := verdict.shortfall) and before.get(key) != after[key]:
             yield Cause(name, missing.explanation, "addressesMissing", severity=Severity.WARNING)
         if key not in comparison.assignments.applied:

@@ -36,12 +36,14 @@ class ReservationPatches:
 
 def reservation_patches(decisions: Decisions, names: Collection[str] = ()) -> ReservationPatches:
     """Return the patches for the named pools, or for all. Existing lines stay as they are."""
-    result, pools = ReservationPatches(), decisions.pools.pools
+    result = ReservationPatches()
+    pools = decisions.pools.pools
     assigned, outside = _assignments(decisions)
     if outside:
         result.gaps.append(f"no valid pool has the addresses of {quote_some(outside)}")
     for name in sorted(set(map(PoolName, names)) or {*pools.pools, *pools.invalid}):
-        pool, held = pools.pools.get(name), assigned.get(name, {})
+        pool = pools.pools.get(name)
+        held = assigned.get(name, {})
         if pool is None or pool.legacy:
             result.gaps.append(f"pool {quote(name)} is not a valid {POOL_KIND}")
             continue
@@ -94,7 +96,8 @@ def _assignments(
     decisions: Decisions,
 ) -> tuple[dict[PoolName, dict[ServiceKey, tuple[IPAddress, ...]]], list[ServiceKey]]:
     """Return the Services' addresses by pool, and the Services whose addresses no one pool has."""
-    view, outside = decisions.view, []
+    view = decisions.view
+    outside = []
     assigned: dict[PoolName, dict[ServiceKey, tuple[IPAddress, ...]]] = {}
     for key, service in sorted(decisions.snapshot.services.items()):
         if not (service.is_load_balancer and (ips := addresses_of(service))):

@@ -44,7 +44,8 @@ class SecretCheck:
 
 def check_secrets(after: Snapshot, change: Change) -> SecretCheck:
     """Check the Secrets in a change against the BGPPeers that would exist after it."""
-    found, namespace = SecretCheck(), after.installation.namespace
+    found = SecretCheck()
+    namespace = after.installation.namespace
     applied = {step.target.name for step in change.steps if step.target.kind == PEER_KIND}
     for peer, _ in map(read_peer, after.own(PEER_KIND)):
         if not (name := peer.password_secret):
@@ -72,7 +73,8 @@ def _problem(peer: BgpPeer, target: Target, written: JsonObject) -> Cause | None
     except RefusedError as error:
         return Cause(str(target), str(error), "refused", severity=Severity.ERROR)
     if isinstance(password, Issue):
-        subject, text = f"{PEER_KIND}/{peer.name}", "; ".join(password.text.splitlines())
+        subject = f"{PEER_KIND}/{peer.name}"
+        text = "; ".join(password.text.splitlines())
         return Cause(subject, text, "invalidConfiguration", severity=Severity.ERROR)
     flaw = password_flaw(password)
     return _remark(target, f"the password {flaw}") if flaw else None

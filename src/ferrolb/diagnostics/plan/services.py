@@ -44,7 +44,8 @@ def complete_service(
     Raises:
         RefusedError: the API server would refuse it. Not every invalid Service is found.
     """
-    old, spec = object_at(live, "spec"), dict(object_at(merged, "spec"))
+    old = object_at(live, "spec")
+    spec = dict(object_at(merged, "spec"))
     for name, choices in _CHOICES.items():
         if spec.get(name) and spec[name] not in choices:
             raise RefusedError(f"spec.{name} must be one of {', '.join(choices)}")

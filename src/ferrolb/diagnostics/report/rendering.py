@@ -43,7 +43,8 @@ def render_text(answer: Answer, *, is_wide: bool = False, width: int | None = No
     for cause in causes:
         subject = f"{escape(cause.subject):{padding}}   " if cause.subject else ""
         code = f" [{cause.code}]" if is_wide and cause.code else ""
-        line, start = _line(f"  {subject}{cause.text}{code}", limit), 2 + len(subject)
+        line = _line(f"  {subject}{cause.text}{code}", limit)
+        start = 2 + len(subject)
         lines += hanging_lines(line[:start], line[start:], width=width)
         lines += [f"  {'':{padding}}   {escape(line)}" for line in cause.do]
     if hidden := len(answer.causes) - len(causes):

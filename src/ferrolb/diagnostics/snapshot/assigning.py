@@ -68,7 +68,8 @@ class Assigner:
             }
         found: dict[PoolName, dict[int, tuple[int, int]]] = {}
         for pool in self._snapshot.own(POOL_KIND):
-            name, status = PoolName(text_at(pool, "metadata", "name")), object_at(pool, "status")
+            name = PoolName(text_at(pool, "metadata", "name"))
+            status = object_at(pool, "status")
             for version in (4, 6):
                 used, free = (
                     status.get(f"assignedIPv{version}"),

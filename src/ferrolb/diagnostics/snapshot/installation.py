@@ -102,7 +102,8 @@ def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:
     # sidecars, such as FRR, keep running while the program crashes
     own = [status for status in statuses if text_at(status, "name") == component]
     if any("running" not in object_at(status, "state") for status in own):
-        is_running, statuses = False, own
+        is_running = False
+        statuses = own
     reasons = [
         text_at(status, "state", state, "reason")
         for status in statuses
@@ -170,7 +171,8 @@ def _last_exit(status: Json) -> str:
     ended = object_at(status, "state", "terminated") or object_at(status, "lastState", "terminated")
     if not ended.get("exitCode"):
         return ""
-    reason, words = text_at(ended, "reason"), text_at(ended, "message").strip().splitlines()[-1:]
+    reason = text_at(ended, "reason")
+    words = text_at(ended, "message").strip().splitlines()[-1:]
     code = f"exit code {ended['exitCode']}"
     return ", ".join([*([] if reason in {"", "Error"} else [reason]), code, *words])
 

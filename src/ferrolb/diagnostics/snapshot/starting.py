@@ -33,7 +33,8 @@ class StatusChange(NamedTuple):
 
 def changes_at_start(decisions: Decisions) -> list[StatusChange]:
     """Return what a starting controller would have written once its delays are over."""
-    engine, changes = decisions.engine(takeaway_delay_s=TAKEAWAY_DELAY_S), []
+    engine = decisions.engine(takeaway_delay_s=TAKEAWAY_DELAY_S)
+    changes = []
     due = [
         service
         for service in decisions.snapshot.services.values()

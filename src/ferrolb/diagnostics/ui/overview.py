@@ -69,7 +69,8 @@ class Overview:
     @property
     def headline(self) -> str:
         """A sentence that says how many Services are announced."""
-        counts, total = self.census.counts(), len(self.census.states)
+        counts = self.census.counts()
+        total = len(self.census.states)
         if not total:
             return "There are no Services to serve"
         if counts[State.UNKNOWN]:
@@ -141,7 +142,8 @@ class Overview:
         return [self.services[key] for key, own in self.census.codes.items() if own == code]
 
     def _service(self, key: ServiceKey) -> Entry:
-        service, state = self.decisions.snapshot.services[key], self.census.states.get(key)
+        service = self.decisions.snapshot.services[key]
+        state = self.census.states.get(key)
         if state is None:
             severity, text = (
                 Severity.UNKNOWN,

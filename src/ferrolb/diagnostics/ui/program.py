@@ -57,7 +57,8 @@ def serve_page(origin: Origin, *, port: int, ready: Callable[[str, str], None]) 
         listener = bind_socket(_HOST, port)
     except StartupError as error:
         raise SurveyError("notServed", f"ferrolb ui {error}.") from error
-    base, keys = f"http://{_HOST}:{listener.getsockname()[1]}", Keys()
+    base = f"http://{_HOST}:{listener.getsockname()[1]}"
+    keys = Keys()
     updates, server_updates = multiprocessing.Pipe()
     questions, server_questions = multiprocessing.Pipe()
     # not forked: Windows cannot, and macOS's libraries do not survive it
@@ -96,7 +97,8 @@ def _serve(updates: Connection, questions: Connection, listener: socket.socket, 
 
 async def _read(reader: Reader, sentinel: int, ready: Callable[[], None]) -> None:
     """Watch the cluster for the web page until a signal arrives, or the HTTP server ends."""
-    loop, task = asyncio.get_running_loop(), asyncio.current_task()
+    loop = asyncio.get_running_loop()
+    task = asyncio.current_task()
 
     def stop() -> None:
         if task and not task.cancelling():

@@ -94,7 +94,8 @@ class Reader:
 
     async def _follow(self, client: ApiClient, ready: Callable[[], None]) -> None:
         self._update = Update(source=escape(client.server))
-        namespace, moved = self._origin.lb_namespace, asyncio.Event()
+        namespace = self._origin.lb_namespace
+        moved = asyncio.Event()
         feed = MoveFeed(client, lb_namespace=namespace, changed=moved.set)
         read = partial(self._read, client)
         async with aclosing(follow_answers(client, read, lb_namespace=namespace)) as readings:
@@ -117,7 +118,8 @@ class Reader:
 
     async def _read(self, client: ApiClient, survey: Survey) -> Overview:
         loop = asyncio.get_running_loop()
-        began, timer = loop.time(), loop.call_later(self._took_s + _LATE_S, self._report_late)
+        began = loop.time()
+        timer = loop.call_later(self._took_s + _LATE_S, self._report_late)
         try:
             await ApiSource(client).read(SERVICES, _PROBE)
             overview = Overview(await read_everything(survey))
@@ -144,7 +146,8 @@ class Reader:
             entries = reading.entries
             headlines = [answer.verdict for answer in reading.problems] or [reading.headline]
         else:
-            entries, headlines = None, [reading.verdict]
+            entries = None
+            headlines = [reading.verdict]
         self._reading = reading
         self._update = replace(
             self._update,

@@ -88,7 +88,9 @@ class Server:
             self._version += 1
 
     async def _page(self, request: Request) -> Response:
-        question, update, version = _question_of(request), self._update, self._version
+        question = _question_of(request)
+        update = self._update
+        version = self._version
         if question.view not in VIEWS:
             return PlainTextResponse("There is no such page.", 404)
         text = request.query_params.get("q", "")[:_MAX_CHARS].strip()

@@ -130,7 +130,8 @@ def _assigned_runs(decisions: Decisions) -> dict[IPAddress, Run]:
 
 
 def _reserved_runs(decisions: Decisions) -> dict[IPAddress, Run]:
-    snapshot, view = decisions.snapshot, decisions.view
+    snapshot = decisions.snapshot
+    view = decisions.view
     groups = (
         *(
             uses_of_service(service, is_handled=view.handles(service))
@@ -216,7 +217,8 @@ def _unused_runs(pool: Pool, version: int, first: int, last: int) -> Iterator[Ru
         yield replace(run, count=run.count - skipped, note="without .0 and .255")
     else:
         for is_skipped, group in groupby(map(IPv4Address, range(first, last + 1)), key=is_buggy):
-            ips, use = list(group), Use.RESERVED if is_skipped else Use.FREE
+            ips = list(group)
+            use = Use.RESERVED if is_skipped else Use.FREE
             yield Run(ips[0], ips[-1], use, len(ips), note=_BUGGY if is_skipped else "")
 
 

@@ -90,7 +90,8 @@ def complete_moves(overview: Overview, logged: Moves) -> Moves:
     """Return the logged address moves; if logs are incomplete, add those from Kubernetes events."""
     if logged.since and not logged.unknown:
         return logged
-    snapshot, changes = overview.decisions.snapshot, list(logged.changes)
+    snapshot = overview.decisions.snapshot
+    changes = list(logged.changes)
     known = {change.service for change in changes}
     for key in recent_moves(overview.decisions):
         if str(key) in known or key not in overview.services:

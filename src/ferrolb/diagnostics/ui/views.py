@@ -104,7 +104,8 @@ class Views:
 
     def services(self, question: Question) -> _Values:
         """The page that lists all Services, or those whose problem has the code in `name`."""
-        overview, code = self._overview, question.name
+        overview = self._overview
+        code = question.name
         entries = overview.affected(code) if code else list(overview.services.values())
         rows = select(entries, question.selection)
         return {

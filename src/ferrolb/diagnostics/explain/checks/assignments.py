@@ -45,7 +45,8 @@ def _losses(decisions: Decisions) -> Iterator[Finding]:
 
 def _forgotten_classes(decisions: Decisions) -> Iterator[Finding]:
     """Yield a finding for each class that is not served, but has addresses of a pool."""
-    view, installation = decisions.view, decisions.snapshot.installation
+    view = decisions.view
+    installation = decisions.snapshot.installation
     knows_classes = installation.controllers or installation.speakers or decisions.facts
     found: dict[tuple[str, PoolName], list[ServiceKey]] = {}
     for key, service in decisions.snapshot.services.items():

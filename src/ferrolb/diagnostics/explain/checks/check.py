@@ -79,7 +79,8 @@ def unread(snapshot: Snapshot) -> str:
 
 def unknown(decisions: Decisions) -> tuple[str, ...]:
     """Return phrases for what could not be checked: unreadable objects, and missing node data."""
-    snapshot, installation = decisions.snapshot, decisions.snapshot.installation
+    snapshot = decisions.snapshot
+    installation = decisions.snapshot.installation
     lines = [*without_status_crds(snapshot), *sorted(set(snapshot.unread.values()))]
     about = "interfaces, gossip and BGP sessions"
     if decisions.only_assigns:

@@ -75,7 +75,8 @@ class Examination:
 
     def results(self, checks: Iterable[Check]) -> dict[str, list[Finding]]:
         """Return the findings by check, without the checks whose input could not be read."""
-        decisions, snapshot = self.decisions, self.decisions.snapshot
+        decisions = self.decisions
+        snapshot = self.decisions.snapshot
         possible = [
             check
             for check in checks

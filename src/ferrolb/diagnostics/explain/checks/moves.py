@@ -24,7 +24,8 @@ def recent_moves(decisions: Decisions) -> list[ServiceKey]:
 
     If the cluster is read from saved files, events of any age count.
     """
-    snapshot, moved = decisions.snapshot, []
+    snapshot = decisions.snapshot
+    moved = []
     for key, events in snapshot.events.items():
         service = snapshot.services.get(key)
         if (

@@ -100,7 +100,8 @@ class _Node:
 
     def possible_rp_filter(self) -> Iterator[Finding]:
         """Yield findings for interfaces without IPv4 whose `rp_filter` may drop requests."""
-        node, filtering = self._name, self._facts.filtering_interfaces
+        node = self._name
+        filtering = self._facts.filtering_interfaces
         for name, pools in self._pools_behind_rp_filter(is_certain=False).items():
             yield of_layer2.MAYBE_RP_FILTER_WITHOUT_ADDRESS(node=node, pool=pools, name=name)
         is_known = node in self._decisions.snapshot.nodes
@@ -191,7 +192,8 @@ def _per_node_check(name: str, check: Callable[[_Node], Iterable[Finding]]) -> C
 
 
 def _subnets(decisions: Decisions) -> Iterator[Finding]:
-    view, all_facts = decisions.view, decisions.facts.values()
+    view = decisions.view
+    all_facts = decisions.facts.values()
     if any({"interfaces", "questions"}.intersection(facts.truncated) for facts in all_facts):
         return
     subnets = _networks(
@@ -237,7 +239,8 @@ def _api_address(decisions: Decisions) -> Iterator[Finding]:
 
     Host names are not resolved, and a node's own address has its own finding.
     """
-    snapshot, view = decisions.snapshot, decisions.view
+    snapshot = decisions.snapshot
+    view = decisions.view
     for host in _HOST.findall(snapshot.api_server):
         ip = parse_address(host.strip("[]"))
         if isinstance(ip, BadAddress) or any(ip in own for own in snapshot.node_addresses.values()):

@@ -71,7 +71,8 @@ def ineffective_annotations(decisions: Decisions) -> list[Finding]:
 def _ineffective_annotations(
     decisions: Decisions, node: NodeName, annotated: Iterable[L2Advertisement]
 ) -> Iterator[Finding]:
-    snapshot, facts = decisions.snapshot, decisions.facts[node].replies
+    snapshot = decisions.snapshot
+    facts = decisions.facts[node].replies
     bridge = _bypassing_bridge(decisions.facts[node])
     routing = ping = _lasting_obstacle(decisions.facts[node])
     if facts is not None and not routing:

@@ -105,7 +105,8 @@ class Migration:
     """An installation of MetalLB, and the FerroLB image that it is to be switched to."""
 
     def __init__(self, snapshot: Snapshot, *, image: str, parse: FlagParser) -> None:
-        found, running = _workloads(snapshot), snapshot.installation
+        found = _workloads(snapshot)
+        running = snapshot.installation
         installation = find_installation(
             [workload.pod for workload in found],
             {},

@@ -37,7 +37,8 @@ KINDS: Final = ("Service", "Node", *_ANNOTATED)
 
 def losses(decisions: Decisions) -> Iterator[Finding]:
     """Yield findings for extra addresses, classes and annotations that MetalLB does not support."""
-    snapshot, view = decisions.snapshot, decisions.view
+    snapshot = decisions.snapshot
+    view = decisions.view
     services = [
         service for _, service in sorted(snapshot.services.items()) if service.is_load_balancer
     ]

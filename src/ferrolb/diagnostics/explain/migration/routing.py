@@ -71,7 +71,8 @@ def peer_fields(migration: Migration) -> Iterator[Finding]:
     if migration.snapshot.installation.bgp_type != "frr-k8s":
         return
     for peer in migration.snapshot.own(PEER_KIND):
-        ref, spec = ref_to(PEER_KIND, peer), object_at(peer, "spec")
+        ref = ref_to(PEER_KIND, peer)
+        spec = object_at(peer, "spec")
         if fields := [name for name in ("sourceAddress", "localASN") if spec.get(name)]:
             yield of_migration.PEER_FIELD_APPLIES(
                 peer=ref.name,
@@ -181,7 +182,8 @@ def definition(migration: Migration) -> Iterator[Finding]:
     """Yield a finding if BGP is in use, and the BGPPeer CRD declares AS numbers as int32."""
     if migration.has_chart_in_git:  # our chart replaces the CRD
         return
-    snapshot, kind = migration.snapshot, "CustomResourceDefinition"
+    snapshot = migration.snapshot
+    kind = "CustomResourceDefinition"
     if not (snapshot.own(PEER_KIND) or snapshot.installation.bgp_type.startswith("frr")):
         return
     path = ("schema", "openAPIV3Schema", "properties", "spec", "properties")

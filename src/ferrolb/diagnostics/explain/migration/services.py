@@ -55,7 +55,8 @@ def addresses(migration: Migration) -> Iterator[Finding]:
     for change in changes_at_start(migration.decisions):
         service, outcome = change
         held = service.addresses_in_status
-        ref, then = kubectl.ref_of(service), name_some(outcome.addresses) or "no address"
+        ref = kubectl.ref_of(service)
+        then = name_some(outcome.addresses) or "no address"
         wanted = service.annotation(Annotation.ADDRESS_POOL)
         if change.lost:
             yield address_changes(change)
@@ -161,7 +162,8 @@ def _change(contest: Contest, owner: NodeName) -> tuple[Entry, str] | None:
 
 
 def _handled_services(migration: Migration) -> list[Service]:
-    services, view = migration.snapshot.services, migration.decisions.view
+    services = migration.snapshot.services
+    view = migration.decisions.view
     return [
         service
         for _, service in sorted(services.items())

@@ -61,7 +61,8 @@ def _granted_rules(migration: Migration, workload: Workload, binding_kind: str) 
 
 
 def _includes(bound: Json, workload: Workload) -> bool:
-    namespace, account = workload.ref.namespace, workload.pod.account or "default"
+    namespace = workload.ref.namespace
+    account = workload.pod.account or "default"
     if text_at(bound, "kind") == "ServiceAccount":
         return text_at(bound, "name") == account and text_at(bound, "namespace") in {"", namespace}
     return text_at(bound, "name") in {
@@ -89,7 +90,8 @@ def _allows(granted: list[Json], rule: Rule) -> bool:
 
 
 def _grant(workload: Workload, rule: Rule) -> tuple[str, str]:
-    namespace, account = workload.ref.namespace, workload.pod.account or "default"
+    namespace = workload.ref.namespace
+    account = workload.pod.account or "default"
     kind, where = ("role", ["-n", namespace]) if rule.is_namespaced else ("clusterrole", [])
     name = f"ferrolb:{namespace}:{account}:{rule.resource}"
     resource = f"{rule.resource}.{rule.group}".removesuffix(".")
@@ -112,10 +114,8 @@ def webhooks(migration: Migration) -> Iterator[Finding]:
         if ref.name != "metallb-webhook-configuration" or migration.has_operator:
             continue
         for webhook in array_at(registration, "webhooks"):
-            name, path = (
-                text_at(webhook, "name"),
-                text_at(webhook, "clientConfig", "service", "path"),
-            )
+            name = text_at(webhook, "name")
+            path = text_at(webhook, "clientConfig", "service", "path")
             if (
                 path
                 and path not in admission.RULES

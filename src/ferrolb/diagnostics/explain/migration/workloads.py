@@ -58,7 +58,8 @@ def probes(migration: Migration) -> Iterator[Finding]:
 def flags(migration: Migration) -> Iterator[Finding]:
     """Yield findings for the commands and flags that FerroLB would reject or ignore."""
     for workload in migration.workloads:
-        program, edited = workload.pod.component, workload.owner or workload.ref
+        program = workload.pod.component
+        edited = workload.owner or workload.ref
         start, *arguments = _words(workload)
         if start != f"/{program}":
             yield of_migration.OTHER_COMMAND(program=program, command=start, ref=edited)
@@ -75,7 +76,8 @@ def _words(workload: Workload) -> list[str]:
 
     Flags that refer to a variable of unknown value are left out.
     """
-    container, variables = workload.container, workload.variables
+    container = workload.container
+    variables = workload.variables
     start, *rest = array_at(container, "command") or [f"/{workload.pod.component}"]
     words: list[str] = []
     for argument in (*rest, *array_at(container, "args")):

@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from ferrolb.model import JsonObject
 
 _ALL: Final = Query()
+_MAX_SHOWN_FAILURES: Final = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,7 +71,9 @@ async def gather(
     await objects.add_all()
     failures = sorted({listed.failure for listed in objects.lists} - {""})
     if not objects.count:
-        raise SurveyError("notReadable", f"Nothing can be gathered: {'; '.join(failures[:3])}.")
+        raise SurveyError(
+            "notReadable", f"Nothing can be gathered: {'; '.join(failures[:_MAX_SHOWN_FAILURES])}."
+        )
     time = client.server_time or datetime.now(UTC)
     pods = [] if kube.PODS.kind in snapshot.unread else await survey.read_programs()
     logs = _Logs(client, packed, log_params, scratch)

@@ -18,6 +18,9 @@ if TYPE_CHECKING:
 _SIMILAR: Final = 0.8
 """The similarity from which an API group counts as a typo: `metalb.io`, not `longhorn.io`."""
 
+_MAX_GROUP_CHARS: Final = 253
+"""An API group is a DNS subdomain."""
+
 
 def group_of(obj: JsonObject) -> str:
     """Return the API group of an object; "" is the core group."""
@@ -58,7 +61,7 @@ async def require_groups(client: ApiClient, objects: Sequence[JsonObject]) -> No
     served = {text_at(api_group, "name") for api_group in array_at(listed, "groups")}
     for obj in wanted:
         if served and (group := group_of(obj)) not in served:
-            similar = get_close_matches(group[:253], served, n=1, cutoff=_SIMILAR)
+            similar = get_close_matches(group[:_MAX_GROUP_CHARS], served, n=1, cutoff=_SIMILAR)
             raise SurveyError(
                 "badFile",
                 f"The cluster has no API group {quote_short(group)}, which the "

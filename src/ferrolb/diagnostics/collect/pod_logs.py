@@ -39,6 +39,8 @@ _REMOVED: Final = ("unable to retrieve container logs", "failed to try resolving
 They arrive in place of the log, with HTTP status 200.
 """
 
+_MAX_FAILURE_CHARS: Final = 200
+
 
 class Lines(Protocol):
     """A receiver of log lines."""
@@ -136,7 +138,7 @@ def failure_of(error: ApiError, pod: ProgramPod) -> str:
     if isinstance(error, ForbiddenError):
         return f"you may not get pods/log in {pod.namespace}"
     # the API server puts the kubelet's URL before the cause
-    return error.message.rpartition('": ')[2].replace("the watch", "the log")[:200]
+    return error.message.rpartition('": ')[2].replace("the watch", "the log")[:_MAX_FAILURE_CHARS]
 
 
 def describe_failures(failures: Mapping[str, str]) -> list[str]:

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from difflib import get_close_matches
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.report import name_some
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
+
+_MAX_NAME_CHARS: Final = 253
+"""No Kubernetes name is longer, and comparing takes quadratic time."""
 
 
 def did_you_mean(written: str, candidates: Iterable[tuple[str, object]]) -> str:
@@ -19,8 +22,7 @@ def did_you_mean(written: str, candidates: Iterable[tuple[str, object]]) -> str:
     shown: dict[str, list[str]] = {}
     for name, label in candidates:
         shown.setdefault(name, []).append(str(label))
-    # a name has at most 253 characters, and comparing takes quadratic time
-    for similar in get_close_matches(written[:253].lower(), shown, n=1):
+    for similar in get_close_matches(written[:_MAX_NAME_CHARS].lower(), shown, n=1):
         several = "one of " if len(shown[similar]) > 1 else ""
         return f" Did you mean {several}{name_some(sorted(shown[similar]))}?"
     return ""

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import PoolName
+
+_EXACT_COUNT_LIMIT: Final = 2**32
 
 
 def usage_of(decisions: Decisions, pool: PoolName) -> str:
     """Return a pool's usage in words, such as `3 of 10 IPv4 addresses assigned`."""
     counters = decisions.assigner.counters.get(pool, {})
     parts = [
-        f"{used} of {used + free if free < 2**32 else 'billions of'} IPv{version}"
+        f"{used} of {used + free if free < _EXACT_COUNT_LIMIT else 'billions of'} IPv{version}"
         for version, (used, free) in counters.items()
         if used or free
     ]

@@ -44,6 +44,7 @@ _SKEW: Final = timedelta(minutes=1)
 """How far a node's clock may be ahead of the user's."""
 
 _EXAMPLES: Final = 'write 03:14, "2026-12-24 03:14:07", "03:14 UTC" or "10m ago"'
+_MIN_MARGIN_S: Final = 5
 
 
 class MomentError(ValueError):
@@ -104,7 +105,7 @@ def _parse_relative(words: str, now: datetime) -> Moment | None:
         return None
     parts = [(float(number), _UNIT_S[unit[0]]) for number, unit in _AMOUNT.findall(amounts)]
     at = now - timedelta(seconds=sum(number * unit for number, unit in parts))
-    margin = timedelta(seconds=max(min(unit for _, unit in parts) / 2, 5))
+    margin = timedelta(seconds=max(min(unit for _, unit in parts) / 2, _MIN_MARGIN_S))
     return Moment(at, at - margin, at + margin, None)
 
 

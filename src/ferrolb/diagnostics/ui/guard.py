@@ -33,10 +33,11 @@ _HEADERS: Final = {
     "Referrer-Policy": "no-referrer",
     "X-Content-Type-Options": "nosniff",
 }
+_KEY_BYTES: Final = 16
 
 
 def _new_key() -> str:
-    return secrets.token_hex(16)
+    return secrets.token_hex(_KEY_BYTES)
 
 
 @dataclass(frozen=True, slots=True)

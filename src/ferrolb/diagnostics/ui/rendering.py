@@ -36,6 +36,8 @@ _ADDRESS_ELEMENTS: Final = {
 }
 
 _SUPERSCRIPTS: Final = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
+_MAX_PLAIN_AMOUNT: Final = 2**32
+_NEAR_POWER_OF_TWO: Final = 2**24
 
 
 def render(template: str, /, **values: object) -> markupsafe.Markup:
@@ -83,11 +85,11 @@ def _amount(number: int) -> str:
     Above 2**32 it is shown like "2⁶⁴ - 3", or as "billions" unless it is at or just below a power
     of two.
     """
-    if number <= 2**32:
+    if number <= _MAX_PLAIN_AMOUNT:
         return f"{number:,}"
     bits = (number - 1).bit_length()
     power, rest = "2" + str(bits).translate(_SUPERSCRIPTS), 2**bits - number
-    if rest >= 2**24:
+    if rest >= _NEAR_POWER_OF_TWO:
         return "billions"
     return f"{power} \N{MINUS SIGN} {rest:,}" if rest else power
 

@@ -54,6 +54,8 @@ _INCIDENTS: Final = 25
 _POOLS: Final = 20
 """The number of pools on one page, so that the browser's work does not grow with the cluster."""
 
+_FULLEST_POOLS_SHOWN: Final = 3
+
 
 @dataclass(frozen=True)
 class _Page(Generic[T]):
@@ -98,7 +100,7 @@ class Views:
             "sessions": Counter(cell.is_up for cell in cells),
             "fullest": [
                 text_at(pool, "name") for pool in array_at(overview.status.details, "pools")
-            ][:3],
+            ][:_FULLEST_POOLS_SHOWN],
             "incidents": self._incidents,
         }
 

@@ -24,6 +24,7 @@ _OTHER_KEY: Final = "{} has another gossip key: replace all speakers, with a sho
 _THEN_START: Final = advice(
     "repeat this check until it prints the command that starts the speakers"
 )
+_MAX_REVISION_DIGITS: Final = 18
 
 
 def set_on(what: str, ref: ObjectRef, *words: str) -> str:
@@ -112,7 +113,7 @@ def last_metallb(migration: Migration, workload: Workload) -> tuple[int, str] | 
         pod = read_program_pod(template, is_running=True)
         owners = [text_at(owner, "name") for owner in array_at(meta, "ownerReferences")]
         if workload.ref.name in owners and pod and not is_ferrolb(pod.image) and number.isdecimal():
-            found.append((int(number[:18]), pod.image))
+            found.append((int(number[:_MAX_REVISION_DIGITS]), pod.image))
     return max(found, default=None)
 
 

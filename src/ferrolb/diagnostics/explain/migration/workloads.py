@@ -29,6 +29,7 @@ _SERVICES_PER_MIB: Final = 150
 
 _QUANTITY: Final = re.compile(r"([0-9]+(?:\.[0-9]+)?)(?:([kKMGT])(i?))?")
 _REFERENCE: Final = re.compile(r"\$\((\w+)\)")
+_MIN_ADVISED_LIMIT_MIB: Final = 512
 
 
 def version(migration: Migration) -> Iterator[Finding]:
@@ -109,7 +110,7 @@ def memory(migration: Migration) -> Iterator[Finding]:
         if 0 < _bytes(limit) < needed * 2**20:
             words = (
                 f"-c={text_at(workload.container, 'name')}",
-                f"--limits=memory={max(512, needed)}Mi",
+                f"--limits=memory={max(_MIN_ADVISED_LIMIT_MIB, needed)}Mi",
             )
             yield of_migration.MEMORY_LIMIT(
                 program=workload.pod.component,

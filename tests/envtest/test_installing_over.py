@@ -12,7 +12,7 @@ from tests.support.api_server import Kind, wait_served
 from tests.support.cluster import Cluster, pool, running_cluster
 from tests.support.frr_k8s_cluster import DEFINITION
 from tests.support.installers import Helm, objects_in, pod_of
-from tests.support.manual import Terminal, documented
+from tests.support.manual import REPOSITORY, Administrator, Terminal, documented
 from tests.support.metallb_published import MISSING, published
 from tests.support.metallb_release import FRR_K8S, frr_k8s_objects, own_objects, write_metallb_chart
 from tests.support.repetitions import IS_LONG
@@ -235,3 +235,21 @@ def test_helm_steps_admit_the_pods_where_pod_security_is_enforced_by_default(enf
     terminal.paste(*documented("install.md", "Helm"))
     for program in PROGRAMS:
         create(program)
+
+
+@pytest.mark.parametrize(
+    ("way", "field", "setting"),
+    [
+        ("Helm", "args", "--failover-time=5s"),
+        ("the manifest", "env", {"name": "FERROLB_FAILOVER_TIME", "value": "5s"}),
+    ],
+)
+def test_a_setting_survives_the_upgrade(cluster, tmp_path, way, field, setting):
+    admin = Administrator(cluster, tmp_path)
+    admin.install(way, is_waiting=False)
+    admin.change_setting(way)
+    admin.upgrade(way)
+    [speakers] = cluster.get("daemonsets", SYSTEM)["items"]
+    [speaker] = speakers["spec"]["template"]["spec"]["containers"]
+    assert speaker["image"] == f"{REPOSITORY}:next"
+    assert setting in speaker[field]

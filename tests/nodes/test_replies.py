@@ -4,7 +4,6 @@ import pytest
 from tests.nodes.conftest import PATIENCE, running_nodes
 from tests.nodes.test_connections import CHART, VALUES, helm
 from tests.support.cluster import wait_until
-from tests.support.examples import blocks
 from tests.support.second_network import BOTH, PUBLIC, SecondNetwork, addresses, service_at
 
 from ferrolb.sandbox.lab import ProxyMode
@@ -50,8 +49,7 @@ def test_routed_clients_get_replies_from_all_kinds_of_pods(mode, tmp_path_factor
         site.wait_reached(IPS, "router")
         assert not site.reached(IPS)
 
-        (grant,) = (one for one in blocks("docs/recipes/second-network.md") if one.language == "sh")
-        helm(site, *grant.text.replace("dist/ferrolb-chart", str(CHART)).split()[1:])
+        helm(site, "upgrade", "ferrolb", CHART, "--reuse-values", "--set=speaker.netAdmin=true")
         site.wait_at("n1", IPS)
         for host in ("client", "rogue", "n1", "n2"):
             site.wait_reached(IPS, host)

@@ -29,7 +29,7 @@ EXAMPLES = {
     for number, block in enumerate(blocks(page))
     if block.language == "yaml"
 }
-KUSTOMIZATION = {"resources", "components", "images"}
+KUSTOMIZATION = {"resources", "components", "images", "patches"}
 
 
 @cache

@@ -104,7 +104,7 @@ def test_settings_and_connections_survive_the_upgrade(way, nodes, tmp_path):
     assert controller["status"]["readyReplicas"] == 2
     assert speaker["spec"]["template"]["spec"]["containers"][0]["image"] == f"{REPOSITORY}:next"
     explain = (sys.executable, "-m", "ferrolb", "explain", "node", "n1")
-    wait_until("n1 has its failover time", lambda: " 5 s" in run(*explain, **nodes.environment))
+    wait_until("n1 has its failover time", lambda: " 5 s," in run(*explain, **nodes.environment))
     for address in (ON_LAYER_2, "192.168.100.40", "192.168.100.200"):
         assert nodes.curl(address)
     for address in (ROUTED, "[2001:db8:2::10]"):

@@ -23,7 +23,7 @@ from tests.support.ownership.shrinker import shrink
 from tests.support.ownership.stored import SEEDS, outcome, read
 from tests.support.ownership.story import parse_story
 
-MANUAL = Path(__file__).parents[2] / "docs" / "failover.md"
+MANUAL = Path(__file__).parents[2] / "docs" / "protocols" / "failover.md"
 
 
 @cache

@@ -39,7 +39,7 @@ def missing(modules):
 
 def documented(words):
     """Return the modules in the paragraph or item of the manual that begins with these words."""
-    text = (ROOT / "docs/upgrade.md").read_text().split(words)[1].split("\n\n")[0]
+    text = (ROOT / "docs/api.md").read_text().split(words)[1].split("\n\n")[0]
     return set(re.findall(r"`(ferrolb[\w.]+)`", text))
 
 

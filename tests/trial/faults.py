@@ -113,7 +113,7 @@ FAULTS = {
             "False",
         ),
         "BGP ignores an advertisement's peers": (
-            "decisions.announce.routes:_by_peer",
+            "decisions.announce.routes:_routes_by_peer",
             "advertisement.allows(peer.name)",
             "True",
         ),

@@ -76,7 +76,7 @@ FAULTS = {
     "no announcement after withdrawn": _ignoring(Inbox, "_on_entry", Withdrawn),
     "each handover 1 s late": _around(as_successor, "_ask", _first_request_lost),
     "a dead successor is not watched": _around(
-        as_successor, "_beside_failing_owner", _only_owner_watched
+        as_successor, "_follow_failing_owner", _only_owner_watched
     ),
     "the failback delay is ignored": _around(as_successor, "failback_s", lambda _, __: 0.0),
     "the grace never ends": _setting("grace_s", lambda seconds: seconds and 1e6),
@@ -95,7 +95,7 @@ REMOVALS = {
     ),
     "no term is skipped": _argument(Groups, "write", "skips", lambda _: 0),
     "no record is relayed": _argument(Replica, "__init__", "relays_to", lambda _: lambda _: False),
-    "a split group follows at once": _around(Groups, "_splits", lambda *_: False),
+    "a split group follows at once": _around(Groups, "_splits_group", lambda *_: False),
     "no detours": _around(Detours, "try_next", lambda *_: []),
     "no turns": patch.object(turns, "TURN_S", 1e6),
 }

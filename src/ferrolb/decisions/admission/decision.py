@@ -58,7 +58,7 @@ def decide(
         for kind, objects in existing.items()
     }
     is_checked = review.operation == "CREATE" or _may_invalidate(review)
-    decision = rule.check(_youngest(review.new), others) if is_checked else _ALLOWED
+    decision = rule.check(_without_creation_time(review.new), others) if is_checked else _ALLOWED
     if rule.may_harm and decision.is_allowed:
         after = {**others, rule.kind: [*others.get(rule.kind, ()), review.new]}
         decision = replace(decision, warnings=(*decision.warnings, *harm_warnings(existing, after)))
@@ -117,7 +117,7 @@ def _may_invalidate(review: Review) -> bool:
     return not is_going and (is_annotated or new.get("spec") != old.get("spec"))
 
 
-def _youngest(raw: Json) -> Json:
+def _without_creation_time(raw: Json) -> Json:
     """Return the object without its creationTimestamp, so that it loses every conflict."""
     if not isinstance(raw, dict):
         return raw

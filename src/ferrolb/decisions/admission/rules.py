@@ -94,7 +94,7 @@ def _with_remedy(error: ConfigError) -> ConfigError:
 def _check_l2_advertisement(new: Json, _existing: Existing) -> Decision:
     config = ConfigurationObjects(l2_advertisements=[new]).load_advertisements(nodes={})
     of_spec = _decision(L2_ADVERTISEMENT_KIND, new, config.errors)
-    of_annotations = _refusing([*read_reply_via(new)[1], *read_answer_ping(new)[1]])
+    of_annotations = _refuse_unless_transient([*read_reply_via(new)[1], *read_answer_ping(new)[1]])
     return Decision(refusals=of_spec.refusals + of_annotations.refusals)
 
 
@@ -112,7 +112,7 @@ def _check_peer(new: Json, existing: Existing) -> Decision:
     warnings = [f"{remark.path}: {remark.message}" for remark in remarks if not issues]
     if _spec(new).get("disableMP") is True:
         warnings.append(_DISABLE_MP)
-    return replace(_refusing(issues), warnings=tuple(warnings))
+    return replace(_refuse_unless_transient(issues), warnings=tuple(warnings))
 
 
 def _check_bgp_advertisement(new: Json, existing: Existing) -> Decision:
@@ -131,7 +131,9 @@ def _check_bgp_advertisement(new: Json, existing: Existing) -> Decision:
     peers = frozenset(map(_name, existing.get(PEER_KIND, ())))
     missing = missing_names(advertisement.peers, peers, kind=PEER_KIND, path="spec.peers")
     return replace(
-        _refusing([*issues, *read_path_annotations(new).invalid, *read_answer_ping(new)[1]]),
+        _refuse_unless_transient(
+            [*issues, *read_path_annotations(new).invalid, *read_answer_ping(new)[1]]
+        ),
         warnings=tuple(
             f"{issue.path}: {issue.message}" for issue in missing if PEER_KIND in existing
         ),
@@ -139,7 +141,7 @@ def _check_bgp_advertisement(new: Json, existing: Existing) -> Decision:
 
 
 def _check_bfd_profile(new: Json, _existing: Existing) -> Decision:
-    return _refusing(read_bfd_profile(new)[1])
+    return _refuse_unless_transient(read_bfd_profile(new)[1])
 
 
 def _check_bfd_deletion(old: Json, existing: Existing) -> Decision:
@@ -153,7 +155,7 @@ def _uses_profile(peer: Json, name: str) -> bool:
     return _spec(peer).get("bfdProfile") == name
 
 
-def _refusing(issues: Iterable[Issue]) -> Decision:
+def _refuse_unless_transient(issues: Iterable[Issue]) -> Decision:
     """Return an admission decision with a refusal for each issue that is not transient.
 
     A transient issue, such as a missing BFDProfile, can be fixed by creating another object.

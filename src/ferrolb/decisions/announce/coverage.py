@@ -93,13 +93,13 @@ def _explain_pool(
     if matching and not selecting:
         return Unannounced(
             UnannouncedReason.NO_ADVERTISEMENT,
-            f"the address pool {quote(pool)} or its {_listed(matching)} is invalid, "
+            f"the address pool {quote(pool)} or its {_name_advertisements(matching)} is invalid, "
             "and a last valid version announces nothing new: correct the invalid object",
         )
     if not selecting:
         return Unannounced(
             UnannouncedReason.NO_ADVERTISEMENT,
-            f"{_listed(pool_advertisements)} of the address pool {quote(pool)}: "
+            f"{_name_advertisements(pool_advertisements)} of the address pool {quote(pool)}: "
             "no service selector matches",
         )
     eligibility = view.eligibility(selecting)
@@ -107,8 +107,8 @@ def _explain_pool(
         choosy = [advertisement for advertisement in selecting if advertisement.service_selectors]
         return Unannounced(
             UnannouncedReason.NO_ADVERTISEMENT,
-            f"{_listed(choosy)} with service selectors cannot announce a shared address "
-            "(only beside speakers of MetalLB 0.16.1 and older)",
+            f"{_name_advertisements(choosy)} with service selectors cannot announce a shared "
+            "address (only beside speakers of MetalLB 0.16.1 and older)",
         )
     if endpoints is not None and not endpoints.has_usable:
         return _NO_ENDPOINT
@@ -143,8 +143,10 @@ def _explain_nodes(
         if nodes:
             return _explain_interfaces(nodes, selecting, eligibility)
     by_rule = eligibility.by_rule
-    told = [f"{words}: {_some(by_rule[rule])}" for rule, words in _WORDS.items() if by_rule[rule]]
-    listed = _listed(selecting)
+    told = [
+        f"{words}: {_quote_names(by_rule[rule])}" for rule, words in _WORDS.items() if by_rule[rule]
+    ]
+    listed = _name_advertisements(selecting)
     reason = UnannouncedReason.NO_ELIGIBLE_NODE
     if not (eligibility.candidates or eligibility.excluded):
         return Unannounced(reason, "there is no node")
@@ -175,16 +177,18 @@ def _explain_interfaces(
     names = {name for node in nodes for name in interfaces_of(selecting, node).names or ()}
     return Unannounced(
         UnannouncedReason.NO_INTERFACE,
-        f"the interface {quote_some(sorted(names))} of {_listed(selecting)} is missing, down or "
-        f"excluded on every eligible node ({quote_some(nodes)}); write each name in "
-        "spec.interfaces exactly as `ip link` shows it there, or remove that field",
+        f"the interface {quote_some(sorted(names))} of {_name_advertisements(selecting)} is "
+        f"missing, down or excluded on every eligible node ({quote_some(nodes)}); write each name "
+        "in spec.interfaces exactly as `ip link` shows it there, or remove that field",
     )
 
 
-def _listed(advertisements: Sequence[L2Advertisement]) -> str:
+def _name_advertisements(advertisements: Sequence[L2Advertisement]) -> str:
     word = "advertisement" if len(advertisements) == 1 else "advertisements"
-    return f"{word} {_some(sorted({advertisement.name for advertisement in advertisements}))}"
+    return (
+        f"{word} {_quote_names(sorted({advertisement.name for advertisement in advertisements}))}"
+    )
 
 
-def _some(names: Sequence[str]) -> str:
+def _quote_names(names: Sequence[str]) -> str:
     return join_some(names, MAX_NAMES, by=" ", show=quote)

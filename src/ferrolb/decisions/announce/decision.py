@@ -107,7 +107,7 @@ class Judgement:
 
     def withhold(self, node: NodeName) -> Withhold:
         """Return the decision that `node` does not announce the Service, with the reason."""
-        reason = self.reason or _lost(node, self.eligibility)
+        reason = self.reason or _withhold_reason(node, self.eligibility)
         return Withhold(reason=reason, verdict=self.verdict, recheck_at=self.recheck_at)
 
 
@@ -167,8 +167,8 @@ def judge(  # noqa: PLR0913 - three have a default
     if not (view.former and endpoints.has_usable):
         return judged
     if judged.verdict.leader is None:
-        return _judge_former(subject, view, now=now) or judged
-    return _judge_with_gone(subject, view, now=now) or judged
+        return _judge_by_former_config(subject, view, now=now) or judged
+    return _judge_with_deleted_advertisements(subject, view, now=now) or judged
 
 
 def is_moved(held: Collection[IPAddress], wanted: Collection[IPAddress]) -> bool:
@@ -214,7 +214,7 @@ def _judge(subject: Subject, view: View) -> Judgement:
     )
 
 
-def _judge_former(
+def _judge_by_former_config(
     subject: Subject,
     view: View,
     *,
@@ -260,7 +260,7 @@ def _judge_former(
     )
 
 
-def _judge_with_gone(
+def _judge_with_deleted_advertisements(
     subject: Subject,
     view: View,
     *,
@@ -307,7 +307,7 @@ def _judge_with_gone(
     )
 
 
-def _lost(node: NodeName, eligibility: Eligibility | None) -> WithholdReason:
+def _withhold_reason(node: NodeName, eligibility: Eligibility | None) -> WithholdReason:
     if eligibility is not None and node in eligibility.listed:
         return WithholdReason.NOT_OWNER
     return WithholdReason.NO_MATCHING_ADVERTISEMENT

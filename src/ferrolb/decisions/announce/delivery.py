@@ -60,7 +60,9 @@ def deliver(
         for route in routes:
             version = route.prefix.version
             obstacle = (
-                obstacle_of(peer, route) if peer.carries(version) else _no_family(peer, version)
+                obstacle_of(peer, route)
+                if peer.carries(version)
+                else _family_obstacle(peer, version)
             )
             if obstacle is None or obstacle.is_pending:
                 listed.add(name)
@@ -142,7 +144,7 @@ def _is_served(address: IPAddress, others: OtherNodes, *, is_family: bool) -> bo
     return view.members is not None and others.announces(address.version)
 
 
-def _no_family(peer: BgpPeer, version: int) -> Obstacle:
+def _family_obstacle(peer: BgpPeer, version: int) -> Obstacle:
     remedy = f"add a BGPPeer with an IPv{version} address"
     if peer.is_dual_stack_by_default:
         remedy += ", or remove disableMP"

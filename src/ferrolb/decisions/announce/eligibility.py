@@ -76,7 +76,7 @@ class Eligibility:
 
         A node that the advertisements allow gets the reason that it has no endpoint.
         """
-        verdicts = list(self._without_endpoints)
+        verdicts = list(self._no_endpoint_verdicts)
         for node in sorted(kept, reverse=True):
             del verdicts[bisect_left(verdicts, node, key=_NODE)]
         return tuple(verdicts)
@@ -88,7 +88,7 @@ class Eligibility:
         The nodes that the advertisements allow are listed under `NO_ENDPOINT`.
         """
         found: dict[NodeRule, list[NodeName]] = {rule: [] for rule in NodeRule}
-        for verdict in self._without_endpoints:
+        for verdict in self._no_endpoint_verdicts:
             found[verdict.rule].append(verdict.node)
         return found
 
@@ -104,7 +104,7 @@ class Eligibility:
         return self.eligible.union(absent)
 
     @cached_property
-    def _without_endpoints(self) -> Sequence[NodeVerdict]:
+    def _no_endpoint_verdicts(self) -> Sequence[NodeVerdict]:
         lacking = (NodeVerdict(node, NodeRule.NO_ENDPOINT) for node in self.candidates)
         return sorted((*self.excluded, *lacking), key=_NODE)
 

@@ -142,7 +142,7 @@ class Election:
 
         The `assumed` endpoints count if no usable one is known.
         """
-        joint = self._joint(service, None, assumed)
+        joint = self._join_sharers(service, None, assumed)
         parts = keyed_parts(joint.service, self.view)
         return [Contest(key, part, joint.endpoints, self.view) for key, part in parts.items()]
 
@@ -150,11 +150,13 @@ class Election:
         self, service: Service, bgp: BgpConfig | None, *, assumed: Endpoints | None = None
     ) -> RouteContest:
         """Return a Service's contest for routes; `bgp` is the configuration of any node."""
-        joint = self._joint(service, bgp, assumed)
+        joint = self._join_sharers(service, bgp, assumed)
         announcers = frozenset(self.bgp_announcers.get(service.key, ()))
         return RouteContest(joint.service, joint.endpoints, self.view, announcers)
 
-    def _joint(self, service: Service, bgp: BgpConfig | None, assumed: Endpoints | None) -> Joint:
+    def _join_sharers(
+        self, service: Service, bgp: BgpConfig | None, assumed: Endpoints | None
+    ) -> Joint:
         joint = self.sharers.joint(service, self.view, bgp, self.links)
         if assumed is None or joint.endpoints.has_usable:
             return joint

@@ -77,13 +77,15 @@ class Health:
         if failed and not failed.keys() >= set(order):  # if all have failed, the rest decides
             hindered = hindered | dict.fromkeys(failed, Hindrance.NO_INTERFACE)
         if order[0] in hindered:
-            order = self._hindered_last(order, hindered, self._attached(failed.values()))
+            order = self._sort_by_health(
+                order, hindered, self._nodes_on_lost_segments(failed.values())
+            )
         is_terminating = self._is_local and order[0] in self._endpoints.terminating
         if is_terminating and Rules.DRAINING in self._view.rules:
-            order = self._ready_first(order, hindered)
+            order = self._put_ready_node_first(order, hindered)
         return order
 
-    def _attached(self, failed: Iterable[FailedInterface]) -> set[NodeName]:
+    def _nodes_on_lost_segments(self, failed: Iterable[FailedInterface]) -> set[NodeName]:
         """Return the nodes on a segment that another node has lost.
 
         They are preferred, because that segment's clients may not reach the others.
@@ -96,7 +98,7 @@ class Health:
                     lost.update(fault.segments)
         return {node for node, segments in fitness.segments.items() if segments & lost}
 
-    def _hindered_last(
+    def _sort_by_health(
         self, order: Order, hindered: Mapping[NodeName, Hindrance], attached: set[NodeName]
     ) -> Order:
         """Sort the nodes by health; equal ones keep their order.
@@ -115,7 +117,7 @@ class Health:
         ours = [node for node in by_health if node not in self._view.foreign]
         return in_front(by_health, ours[:1])
 
-    def _ready_first(self, order: Order, hindered: Mapping[NodeName, Hindrance]) -> Order:
+    def _put_ready_node_first(self, order: Order, hindered: Mapping[NodeName, Hindrance]) -> Order:
         """Put the best node with a ready endpoint in front, if such a node can announce.
 
         The node that was first stays in the list, so it keeps answering ARP and NDP until the new

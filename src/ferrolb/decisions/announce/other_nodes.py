@@ -100,26 +100,26 @@ class OtherNodes:
         if outlet.peer.address is None:
             return False  # the same interface of another node may lead to another router
         ready = self.endpoints.ready
-        return any(name in ready and name in self.sessions for name in self._staying(outlet))
+        return any(name in ready and name in self.sessions for name in self._staying_nodes(outlet))
 
     def can_take_over(self, outlet: Outlet) -> bool:
         """Return whether another node will keep announcing the Service to `outlet`'s router."""
         leaving = self.endpoints.terminating if self.service.is_local else ()
-        return any(name not in leaving for name in self._staying(outlet))
+        return any(name not in leaving for name in self._staying_nodes(outlet))
 
     def serves_better(self, outlet: Outlet) -> bool:
         """Return whether this node may not serve now, and another has a route to that router."""
-        if self.node in self._arriving:
-            return any(self._serving(outlet, below=Hindrance.NOT_SERVING))
+        if self.node in self._arriving_nodes:
+            return any(self._serving_nodes(outlet, below=Hindrance.NOT_SERVING))
         own = self._fault_of(self.node, outlet)
         if own is Hindrance.NOT_SERVING:
-            return any(self._serving(outlet, below=own))
+            return any(self._serving_nodes(outlet, below=own))
         return bool(own) and self.can_take_over(outlet)
 
     def announces(self, version: int) -> bool:
         """Return whether another node announces the address of this IP version to a router."""
         return any(
-            self._announcing([peer for peer in self._peers if peer.carries(version)], version)
+            self._announcing_nodes([peer for peer in self._peers if peer.carries(version)], version)
         )
 
     def has_earlier_reporter(self) -> bool:
@@ -135,23 +135,23 @@ class OtherNodes:
     def _peers(self) -> list[BgpPeer]:
         return [*self.bgp.peers, *self.bgp.other_peers]
 
-    def _staying(self, outlet: Outlet) -> Iterator[NodeName]:
+    def _staying_nodes(self, outlet: Outlet) -> Iterator[NodeName]:
         """Yield the other nodes that announce to `outlet`'s router and will keep doing so.
 
         A hindered node may withdraw its routes, so it counts only if this one is more hindered.
         """
         own = max(self._hindrance(self.node, outlet), Hindrance.RECOVERING)
-        return self._serving(outlet, below=own)
+        return self._serving_nodes(outlet, below=own)
 
-    def _serving(self, outlet: Outlet, *, below: Hindrance) -> Iterator[NodeName]:
+    def _serving_nodes(self, outlet: Outlet, *, below: Hindrance) -> Iterator[NodeName]:
         peers = [peer for peer in self._peers if outlet.is_like(peer)]
-        for name in self._announcing(peers, outlet.version):
+        for name in self._announcing_nodes(peers, outlet.version):
             is_fit = name in self.view.foreign or self._hindrance(name, outlet) < below
-            if is_fit and name not in self._arriving:
+            if is_fit and name not in self._arriving_nodes:
                 yield name
 
     @property
-    def _arriving(self) -> frozenset[NodeName]:
+    def _arriving_nodes(self) -> frozenset[NodeName]:
         return self.endpoints.arriving if Rules.SERVING in self.view.rules else frozenset()
 
     def _hindrance(self, name: NodeName, outlet: Outlet) -> Hindrance:
@@ -163,7 +163,7 @@ class OtherNodes:
         ips = [ip for ip in addresses_of(self.service) if ip.version == outlet.version]
         return self.view.fault_of(name, ips)
 
-    def _announcing(self, peers: list[BgpPeer], version: int) -> Iterator[NodeName]:
+    def _announcing_nodes(self, peers: list[BgpPeer], version: int) -> Iterator[NodeName]:
         """Yield the other nodes that announce the Service to one of these BGPPeers.
 
         If a node does not report the state of its BGP sessions, they are assumed to be up.

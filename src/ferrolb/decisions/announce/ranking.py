@@ -68,7 +68,7 @@ def _rank_shared(
     if not ranking.order:
         return ranking
     useful = {node for member in sharing.members for node in member.served_by(announcers.eligible)}
-    ruled_out = _excluded_by_address(useful, subject.group, eligibility, view)
+    ruled_out = _address_exclusions(useful, subject.group, eligibility, view)
     reserves = useful.difference(ranking.order, ruled_out)
     return replace(
         ranking,
@@ -93,7 +93,7 @@ def _rank_by_endpoints(subject: Subject, eligibility: Eligibility, view: View) -
     unfit = health.unfit(order)
 
     if is_draining(subject.service, subject.endpoints, view):
-        before_rollout = Health(_as_ready(subject), eligibility, view)
+        before_rollout = Health(_treat_terminating_as_ready(subject), eligibility, view)
         unfit &= before_rollout.unfit(order)
         if has_owners:
             failback_s = inf
@@ -102,7 +102,7 @@ def _rank_by_endpoints(subject: Subject, eligibility: Eligibility, view: View) -
 
     siblings = _siblings(subject.service)
     if order and siblings:
-        order = _apart_from_siblings(order, subject, eligibility, unfit)
+        order = _avoid_siblings(order, subject, eligibility, unfit)
     placing = None
     if order and has_owners and (siblings or eligibility.spread):
         placing = Placing(
@@ -136,7 +136,7 @@ def is_draining(service: Service, endpoints: Endpoints, view: View) -> bool:
     return Rules.SERVING in view.rules and Rules.KEPT_CONNECTIONS not in view.rules
 
 
-def _as_ready(subject: Subject) -> Subject:
+def _treat_terminating_as_ready(subject: Subject) -> Subject:
     return subject._replace(endpoints=replace(subject.endpoints, terminating=frozenset()))
 
 
@@ -148,7 +148,7 @@ def _siblings(service: Service) -> tuple[IPAddress, ...]:
     return service.siblings if isinstance(service, Part) and not is_shared(service) else ()
 
 
-def _apart_from_siblings(
+def _avoid_siblings(
     order: Order, subject: Subject, eligibility: Eligibility, unfit: frozenset[NodeName]
 ) -> Order:
     siblings = _siblings(subject.service)
@@ -172,14 +172,14 @@ def _candidates(
     if service.is_local:
         candidates = eligibility.among(subject.endpoints.nodes)
         excluded = eligibility.all_but(candidates)
-    if rules := _excluded_by_address(candidates, subject.group, eligibility, view):
+    if rules := _address_exclusions(candidates, subject.group, eligibility, view):
         candidates = tuple(node for node in candidates if node not in rules)
         more = (NodeVerdict(node, rule) for node, rule in rules.items())
         excluded = tuple(sorted((*excluded, *more), key=lambda verdict: verdict.node))
     return candidates, excluded
 
 
-def _excluded_by_address(
+def _address_exclusions(
     candidates: Collection[NodeName], group: ElectionGroup, eligibility: Eligibility, view: View
 ) -> dict[NodeName, NodeRule]:
     """Return the candidates that lose because the address is another's, or in another subnet."""

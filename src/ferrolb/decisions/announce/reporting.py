@@ -121,7 +121,7 @@ class Reporter:
         """
         self._proxy = proxy
         self._pods = pods
-        missing = self._missing()
+        missing = self._missing_prerequisites()
         if self.awaited is None:
             self.given_up = self.given_up.intersection(missing)
             return
@@ -137,7 +137,7 @@ class Reporter:
         self.awaited = awaited[0] if awaited else None
         self.given_up = frozenset(() if awaited else missing)
 
-    def _missing(self) -> list[Awaited]:
+    def _missing_prerequisites(self) -> list[Awaited]:
         """Return what this node lacks, of what the other nodes show that it should have."""
         missing = []
         others_have_proxy = any(report.has_proxy for report in self._others.values())

@@ -86,9 +86,11 @@ def decide_routes(  # noqa: PLR0913 - four have a default
     unfit = unfit_reason(service, view)
     if unfit is not None:
         return Withhold(reason=unfit)
-    wanted = _configured(service, view, bgp)
+    wanted = _configured_routes(service, view, bgp)
     if previous is not None:
-        wanted = _with_held(wanted, previous, addresses=addresses_of(service), bgp=bgp, now=now)
+        wanted = _add_held_routes(
+            wanted, previous, addresses=addresses_of(service), bgp=bgp, now=now
+        )
     if isinstance(wanted, Withhold):
         return wanted
     if reason := _node_reason(view, node) or _endpoint_reason(service, endpoints, node):
@@ -109,7 +111,7 @@ def decide_routes(  # noqa: PLR0913 - four have a default
     return _give_way(wanted, others, is_announcing=is_announcing or previous is not None)
 
 
-def _configured(service: Service, view: View, bgp: BgpConfig) -> Advertise | Withhold:
+def _configured_routes(service: Service, view: View, bgp: BgpConfig) -> Advertise | Withhold:
     """Return the routes that the configuration gives; they are empty if no BGPPeer takes them."""
     addresses = addresses_of(service)
     pool = view.pool_of(service, addresses)
@@ -130,13 +132,13 @@ def _configured(service: Service, view: View, bgp: BgpConfig) -> Advertise | Wit
     return Advertise(
         addresses=addresses,
         pool=pool,
-        routes=_by_peer(matching, addresses, bgp.peers),
+        routes=_routes_by_peer(matching, addresses, bgp.peers),
         answers_ping=any(advertisement.answers_ping for advertisement in matching),
         peers=bgp.peers,
     )
 
 
-def _with_held(
+def _add_held_routes(
     wanted: Advertise | Withhold,
     previous: Advertise,
     *,
@@ -194,7 +196,11 @@ def _give_way(
     hindrance = others.view.hindrance_of(others.node, is_announcing=is_announcing)
     if hindrance and any(map(others.can_take_over, outlets)):
         return Withhold(reason=_HINDERED[hindrance])
-    kept = {(outlet.peer.name, outlet.version) for outlet in outlets if _keeps(outlet, others)}
+    kept = {
+        (outlet.peer.name, outlet.version)
+        for outlet in outlets
+        if _should_keep_routes(outlet, others)
+    }
     if len(kept) == len(outlets):
         return wanted
     if not kept:
@@ -206,7 +212,7 @@ def _give_way(
     return replace(wanted, routes={name: routes for name, routes in remaining.items() if routes})
 
 
-def _keeps(outlet: Outlet, others: OtherNodes) -> bool:
+def _should_keep_routes(outlet: Outlet, others: OtherNodes) -> bool:
     if others.serves_better(outlet):
         return False
     is_terminating = _is_terminating(others.service, others.endpoints, others.node)
@@ -252,17 +258,16 @@ def _advertisement_reason(
     if not matching:
         return WithholdReason.NO_MATCHING_ADVERTISEMENT
     if any(
-        _contradict(advertisement, other, addresses)
+        _may_conflict_in_local_pref(advertisement, other, addresses)
         for advertisement, other in combinations(matching, 2)
     ):
         return WithholdReason.CONFLICTING_ADVERTISEMENTS
     return None
 
 
-def _contradict(
+def _may_conflict_in_local_pref(
     advertisement: BgpAdvertisement, other: BgpAdvertisement, addresses: Sequence[IPAddress]
 ) -> bool:
-    """Return whether two BGPAdvertisements may give one route different local preferences."""
     if advertisement.local_pref == other.local_pref:
         return False
     if advertisement.peers and other.peers and advertisement.peers.isdisjoint(other.peers):
@@ -291,7 +296,7 @@ def _endpoint_reason(
     return None if endpoints.has_usable else WithholdReason.NO_ENDPOINTS
 
 
-def _by_peer(
+def _routes_by_peer(
     matching: Sequence[BgpAdvertisement], addresses: Sequence[IPAddress], peers: Iterable[BgpPeer]
 ) -> dict[str, tuple[Route, ...]]:
     """Return the routes of each peer that gets any; peers with equal routes share the tuple."""

@@ -172,7 +172,7 @@ class Sharers:
 
     def _group_of(self, key: ServiceKey) -> _Group:
         if key not in self._groups:
-            keys = self._connected(key)
+            keys = self._connected_services(key)
             self._groups.update(dict.fromkeys(keys, self._describe(keys)))
         return self._groups[key]
 
@@ -186,7 +186,7 @@ class Sharers:
             by_needs.setdefault(needs, member)
         return _Group(keys, has_local=True, members=tuple(by_needs.values()))
 
-    def _connected(self, key: ServiceKey) -> frozenset[ServiceKey]:
+    def _connected_services(self, key: ServiceKey) -> frozenset[ServiceKey]:
         """Follow common addresses: both addresses of a dual-stack Service are on one node."""
         found = {key}
         unvisited = [key]

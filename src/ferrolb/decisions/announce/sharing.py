@@ -52,7 +52,7 @@ def decide_for_all(members: Sequence[Sharer], nodes: frozenset[NodeName]) -> Sha
     local = [member.endpoints for member in members if member.is_local]
     if not local:
         return oldest
-    common = _common(local)
+    common = _common_endpoints(local)
     if common.nodes & nodes:
         return oldest._replace(is_local=True, endpoints=common)
     return oldest
@@ -71,7 +71,7 @@ def await_unready(deciding: Sharer, sharing: Sharing, nodes: frozenset[NodeName]
     return deciding
 
 
-def _common(all_endpoints: Sequence[Endpoints]) -> Endpoints:
+def _common_endpoints(all_endpoints: Sequence[Endpoints]) -> Endpoints:
     nodes = frozenset.intersection(*(endpoints.nodes for endpoints in all_endpoints))
     return Endpoints(
         has_usable=True,

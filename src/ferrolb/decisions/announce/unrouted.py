@@ -23,14 +23,18 @@ def explain_unrouted(
     """
     found = []
     for entry in reach:
-        why = entry.obstacle or _unselected(entry, labels) or _excluded(entry, view)
+        why = (
+            entry.obstacle
+            or _explain_service_selectors(entry, labels)
+            or _explain_exclude_label(entry, view)
+        )
         if not why:
             return None
         found.append(f"BGPAdvertisement {quote(entry.advertisement.name)} reaches no router: {why}")
     return "; ".join(found)
 
 
-def _unselected(reach: BgpReach, labels: Mapping[str, str] | None) -> str:
+def _explain_service_selectors(reach: BgpReach, labels: Mapping[str, str] | None) -> str:
     selectors = reach.advertisement.service_selectors
     if not selectors or (
         labels is not None and any(selector.matches(labels) for selector in selectors)
@@ -39,7 +43,7 @@ def _unselected(reach: BgpReach, labels: Mapping[str, str] | None) -> str:
     return f"the Service needs labels that match its serviceSelectors ({quote_some(selectors)})"
 
 
-def _excluded(reach: BgpReach, view: View) -> str:
+def _explain_exclude_label(reach: BgpReach, view: View) -> str:
     rules = map(view.excluding_rule, reach.nodes)
     if not reach.nodes or any(rule is not NodeRule.EXCLUDED_BY_LABEL for rule in rules):
         return ""

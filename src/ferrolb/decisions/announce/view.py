@@ -130,12 +130,12 @@ class View:
         if Rules.NODE_ADDRESSES not in self.rules:
             return None
         for ip in addresses:
-            if node := self._by_internal_ip.get(ip):
+            if node := self._node_by_internal_ip.get(ip):
                 return node
         return None
 
     @cached_property
-    def _by_internal_ip(self) -> Mapping[object, NodeName | None]:
+    def _node_by_internal_ip(self) -> Mapping[object, NodeName | None]:
         found: dict[object, NodeName | None] = {}
         for name, node in self.nodes.items():
             for ip in set(map(parse_address, node.internal_ips)):
@@ -341,7 +341,7 @@ class View:
 
 def _find_eligible(advertisements: Sequence[L2Advertisement], view: View) -> Eligibility:
     """Return which nodes may announce under these L2Advertisements."""
-    listed = _selected(advertisements)
+    listed = _selected_nodes(advertisements)
     candidates: list[NodeName] = []
     excluded: list[NodeVerdict] = []
     for node in view.everybody:
@@ -354,8 +354,8 @@ def _find_eligible(advertisements: Sequence[L2Advertisement], view: View) -> Eli
     hindrances = {node: _hindrance(node, advertisements, view) for node in ours}
     placing = advertisements if Rules.PLACEMENT in view.rules else ()
     spreading = [each for each in placing if each.is_spread]
-    bound = _selected(each for each in placing if each.is_in_subnet)
-    unbound = _selected(each for each in placing if not each.is_in_subnet)
+    bound = _selected_nodes(each for each in placing if each.is_in_subnet)
+    unbound = _selected_nodes(each for each in placing if not each.is_in_subnet)
     return Eligibility(
         candidates=tuple(candidates),
         excluded=tuple(excluded),
@@ -365,7 +365,7 @@ def _find_eligible(advertisements: Sequence[L2Advertisement], view: View) -> Eli
         hindered={node: hindrance for node, hindrance in hindrances.items() if hindrance},
         foreign=view.foreign,
         failed={
-            node: _failed(node, advertisements, view)
+            node: _failed_interfaces(node, advertisements, view)
             for node in ours
             if node in view.fitness.failed
         },
@@ -379,7 +379,7 @@ def _find_eligible(advertisements: Sequence[L2Advertisement], view: View) -> Eli
     )
 
 
-def _selected(advertisements: Iterable[L2Advertisement]) -> frozenset[NodeName]:
+def _selected_nodes(advertisements: Iterable[L2Advertisement]) -> frozenset[NodeName]:
     return frozenset(node for advertisement in advertisements for node in advertisement.nodes)
 
 
@@ -390,7 +390,7 @@ def _scores(advertisements: Iterable[L2Advertisement]) -> Mapping[NodeName, int]
     return MappingProxyType(dict(scores))
 
 
-def _failed(
+def _failed_interfaces(
     node: NodeName, advertisements: Sequence[L2Advertisement], view: View
 ) -> list[FailedInterface]:
     allowed = interfaces_of(advertisements, node)

@@ -117,18 +117,20 @@ def address_request_of(
     if pools is None or request.error:
         return request
     is_count_open = not request.ips and ADDRESS_COUNT_ANNOTATION not in service.annotations
-    reserved = _reserved(service, pools, request.pool)
-    if reserved and (error := _reserved_for_another(service, request, pools)):
+    reserved = _reserved_addresses(service, pools, request.pool)
+    if reserved and (error := _reservation_conflict(service, request, pools)):
         return AddressRequest(pool=request.pool, error=error, source=_source_of(service, request))
     if is_count_open and not reserved:
-        reserved = _perhaps_reserved(service, pools, is_patient=is_patient)
+        reserved = _possibly_reserved_addresses(service, pools, is_patient=is_patient)
     if not reserved:
         return request
     is_several = request.is_several or (is_count_open and family_of(reserved) == Family.UNKNOWN)
     return replace(request, reserved=reserved, is_count_open=is_count_open, is_several=is_several)
 
 
-def _reserved(service: Service, pools: PoolSet, wanted: PoolName | None) -> tuple[IPAddress, ...]:
+def _reserved_addresses(
+    service: Service, pools: PoolSet, wanted: PoolName | None
+) -> tuple[IPAddress, ...]:
     """Return the reserved addresses of the Service's IP families, unless it names another pool."""
     reserved = pools.reserved.get(service.key)
     if reserved is None or (wanted and wanted != reserved.pool and pools.exists(wanted)):
@@ -137,7 +139,7 @@ def _reserved(service: Service, pools: PoolSet, wanted: PoolName | None) -> tupl
     return tuple(ip for ip in reserved.ips if ip.version in versions)
 
 
-def _reserved_for_another(service: Service, request: AddressRequest, pools: PoolSet) -> str:
+def _reservation_conflict(service: Service, request: AddressRequest, pools: PoolSet) -> str:
     """Return an error if a Service asks to exchange its reserved address for another Service's.
 
     Giving up its own would help nobody: no other Service may have it.
@@ -162,7 +164,7 @@ def _source_of(service: Service, request: AddressRequest) -> str:
     return request.source or service.annotation_name(Annotation.LOAD_BALANCER_IPS)
 
 
-def _perhaps_reserved(
+def _possibly_reserved_addresses(
     service: Service, pools: PoolSet, *, is_patient: bool
 ) -> tuple[IPAddress, ...]:
     """Return the Service's several addresses of a family, while their pool cannot be read."""
@@ -182,15 +184,15 @@ def _own_request(service: Service, pools: PoolSet | None, *, is_patient: bool) -
         return request
     count, listed = _read_count(service), _read_addresses(service)
     if isinstance(count, str):
-        return _unreadable(request, ADDRESS_COUNT_ANNOTATION, count)
+        return _invalid_request(request, ADDRESS_COUNT_ANNOTATION, count)
     if isinstance(listed, str):
-        return _unreadable(request, ADDRESSES_ANNOTATION, listed)
+        return _invalid_request(request, ADDRESSES_ANNOTATION, listed)
     if request.ips or request.error:
         if listed:
             other = service.annotation_name(Annotation.LOAD_BALANCER_IPS)
             other = "spec.loadBalancerIP" if service.load_balancer_ip else other
             text = f"service can not have both {ADDRESSES_ANNOTATION} and {other}: remove {other}"
-            return _unreadable(request, ADDRESSES_ANNOTATION, text)
+            return _invalid_request(request, ADDRESSES_ANNOTATION, text)
     elif listed:
         request = replace(request, ips=listed, source=ADDRESSES_ANNOTATION)
     elif pools is not None and (external := _external_ips(service, pools, is_patient=is_patient)):
@@ -203,14 +205,14 @@ def _with_count(request: AddressRequest, count: int | None) -> AddressRequest:
     text = f"{request.source} has more addresses of one family than"
     if named > MAX_ADDRESS_COUNT:
         text += f" the limit of {MAX_ADDRESS_COUNT}: remove some"
-        return _unreadable(request, request.source, text)
+        return _invalid_request(request, request.source, text)
     if count is not None and named > count:
         text += f" {ADDRESS_COUNT_ANNOTATION} allows: raise the count to {named}, or remove it"
-        return _unreadable(request, request.source, text)
+        return _invalid_request(request, request.source, text)
     return replace(request, count=count or 1, is_several=max(count or 1, named) > 1)
 
 
-def _unreadable(request: AddressRequest, source: str, error: str) -> AddressRequest:
+def _invalid_request(request: AddressRequest, source: str, error: str) -> AddressRequest:
     return AddressRequest(pool=request.pool, error=error, source=source, is_several=True)
 
 

@@ -67,13 +67,13 @@ class RequestAllocator:
             return Refused(Reason.BAD_REQUEST, requested.error)
         if not requested.ips:
             return None
-        first = self._first_requested()
+        first = self._pick_requested_ips()
         return first if isinstance(first, Refused) else self.allocator.assign(claim, first)
 
     def _allocate_reserved(self) -> Assigned | Refused | None:
         requested = self.request.requested
         if requested.reserved:
-            return self._allocate_with(self._best_of(requested.reserved))
+            return self._assign_and_complete_families(self._best_ip_per_family(requested.reserved))
         pool = self.pools.awaited_by(self.request.claim.key)
         if pool is None or (requested.pool != pool and requested.pool in self.pools.pools):
             return None
@@ -102,19 +102,19 @@ class RequestAllocator:
                 old: ip
                 for version in claim.versions
                 for old, ip in zip(
-                    _of_family(spare, version), _of_family(free, version), strict=False
+                    _ips_of_family(spare, version), _ips_of_family(free, version), strict=False
                 )
             }
             given = allocator.assign(claim, [new.get(ip, ip) for ip in held]) if new else None
         elif len(spare) == len(held):
-            given = self._allocate_with(_first_of_each(free))
+            given = self._assign_and_complete_families(_first_ip_per_family(free))
         return given if isinstance(given, Assigned) else None
 
     def _do_sharers_move(self, ip: IPAddress) -> bool:
         sharers = self.allocator.holders(ip) - {self.request.claim.key}
         return all(map(self.situation.moves_too, sharers))
 
-    def _allocate_with(self, ips: tuple[IPAddress, ...]) -> Assigned | Refused:
+    def _assign_and_complete_families(self, ips: tuple[IPAddress, ...]) -> Assigned | Refused:
         """Assign these addresses, and one of their pool for a required family that they lack."""
         if refused := self.refusal_of(ips):
             return refused
@@ -138,7 +138,7 @@ class RequestAllocator:
 
     def _allocate_renumbered(self) -> Assigned | None:
         ips = self.renumbered()
-        given = self._allocate_with((ips[0],)) if ips else None
+        given = self._assign_and_complete_families((ips[0],)) if ips else None
         return given if isinstance(given, Assigned) else None
 
     def move_for_first_family(self) -> Assigned | None:
@@ -178,7 +178,7 @@ class RequestAllocator:
         """Return whether the Service requests this address and would be assigned it."""
         if ip not in self.request.requested.ips or self.refusal_of([ip]):
             return False
-        first = self._first_requested()
+        first = self._pick_requested_ips()
         pool_of = self.allocator.pool_covering
         return not isinstance(first, Refused) and pool_of(first[0]) is pool_of(ip)
 
@@ -191,23 +191,23 @@ class RequestAllocator:
         is_right = not ips or request.is_prefer_dual or families_of(ips) == request.claim.family
         return None if is_right else self.family_mismatch(ips)
 
-    def _first_requested(self) -> tuple[IPAddress, ...] | Refused:
+    def _pick_requested_ips(self) -> tuple[IPAddress, ...] | Refused:
         """Pick at most one requested address of each family to allocate first, or refuse."""
-        ips = self._best_of(self.request.requested.ips)
+        ips = self._best_ip_per_family(self.request.requested.ips)
         return self.wrong_families() or self.refusal_of(ips) or ips
 
-    def _best_of(self, ips: tuple[IPAddress, ...]) -> tuple[IPAddress, ...]:
+    def _best_ip_per_family(self, ips: tuple[IPAddress, ...]) -> tuple[IPAddress, ...]:
         """Pick one address of each family: if possible one that is assignable and in the status."""
         if len({ip.version for ip in ips}) == len(ips):
             return ips
         status = self.request.status
-        return _first_of_each(
+        return _first_ip_per_family(
             sorted(ips, key=lambda ip: (self.refusal_of([ip]) is not None, ip not in status))
         )
 
     def family_mismatch(self, ips: Sequence[IPAddress]) -> Refused:
         """Refuse requested addresses whose families are not the Service's."""
-        text = f"{_asked(ips)} does not match the ipFamily of the service"
+        text = f"{_describe_request(ips)} does not match the ipFamily of the service"
         return Refused(Reason.FAMILY_MISMATCH, text, cause=self._explain_family())
 
     def refusal_of(self, ips: Sequence[IPAddress]) -> Refused | None:
@@ -224,7 +224,10 @@ class RequestAllocator:
             and requested.pool != pool
             and self.pools.exists(requested.pool)
         ):
-            text = f"{_asked(ips)} is not compatible with requested address pool {requested.pool}"
+            text = (
+                f"{_describe_request(ips)} is not compatible with requested address pool "
+                f"{requested.pool}"
+            )
             return Refused(
                 Reason.NOT_REQUESTED, text, (PoolVerdict(pool, Reason.NOT_REQUESTED, text),)
             )
@@ -268,7 +271,7 @@ class RequestAllocator:
         claim, requested, former = self.request.claim, self.request.requested, self.situation.former
         if former:
             wanted = self.request.still_wanted(former)
-            former = _first_of_each([ip for ip in wanted if self.refusal_of([ip]) is None])
+            former = _first_ip_per_family([ip for ip in wanted if self.refusal_of([ip]) is None])
         if not self.request.may_hold_family_of(former):
             return None
         pool = self.allocator.check(claim, former)
@@ -282,13 +285,13 @@ class RequestAllocator:
         return given if isinstance(given, Assigned) else None
 
 
-def _asked(ips: Sequence[IPAddress]) -> str:
+def _describe_request(ips: Sequence[IPAddress]) -> str:
     return f"requested loadBalancer IP(s) {quote_list(ips)}"
 
 
-def _of_family(ips: Sequence[IPAddress], version: int) -> list[IPAddress]:
+def _ips_of_family(ips: Sequence[IPAddress], version: int) -> list[IPAddress]:
     return [ip for ip in ips if ip.version == version]
 
 
-def _first_of_each(ips: Sequence[IPAddress]) -> tuple[IPAddress, ...]:
+def _first_ip_per_family(ips: Sequence[IPAddress]) -> tuple[IPAddress, ...]:
     return tuple({ip.version: ip for ip in reversed(ips)}.values())

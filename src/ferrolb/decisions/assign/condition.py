@@ -100,11 +100,11 @@ def decide_condition(
         if shown is None or shown.is_assigned:
             return shown  # a missing one is not added: an upgrade would write to every Service
         return _ASSIGNED if verdict.is_assigned else None
-    waiting = _waiting(service, reason_of(verdict))
+    waiting = _pending_condition(service, reason_of(verdict))
     return shown if shown == waiting else waiting
 
 
-def _waiting(service: Service, reason: Reason) -> AddressCondition:
+def _pending_condition(service: Service, reason: Reason) -> AddressCondition:
     cause = _MESSAGES.get(reason, _MESSAGES[Reason.NO_SUITABLE_POOL])
     message = f"{cause}; for details run `ferrolb explain service {service.key}`"
     return AddressCondition(is_assigned=False, reason=reason.value, message=message)

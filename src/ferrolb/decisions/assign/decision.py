@@ -116,7 +116,7 @@ class Pass:
         """
         if self._unmet_condition() is not None:
             return False
-        ips = self._wanted_of_status()
+        ips = self._wanted_status_ips()
         validated = self._validator.validate(ips)
         if isinstance(validated, Illegal):
             return False
@@ -134,7 +134,7 @@ class Pass:
         is_foreign = unmet is Reason.NO_POOLS and request.service.allocated_from is None
         if unmet not in (None, Reason.NO_POOLS) or is_foreign:
             return
-        self._allocator.adopt_in_doubt(request.claim, self._wanted_of_status())
+        self._allocator.adopt_in_doubt(request.claim, self._wanted_status_ips())
 
     def decide(self) -> Decision:
         """Decide which addresses the Service keeps or gets, and update the allocator."""
@@ -158,7 +158,7 @@ class Pass:
             return self._follow_reservation() or self._decide_kept()
         if self._keep_for_now():
             return self._decision(Reason.KEPT_FOR_NOW, "")
-        if self._keep_some():
+        if self._keep_legal_ips():
             if moved := self._request_allocator.move_for_first_family():
                 return self._decide_given(moved)
             return self._decide_kept()
@@ -183,7 +183,7 @@ class Pass:
     def _refuse(self, reason: Reason) -> Decision:
         if reason == Reason.NO_POOLS:
             self._loss = events.NO_POOLS_TEXT
-            return self._without_pools()
+            return self._decide_without_pools()
         self._allocator.unassign(self._request.claim.key)
         if reason != Reason.NOT_ENOUGH_CLUSTER_IPS:
             return self._decision(reason, "")
@@ -191,7 +191,7 @@ class Pass:
         self._standing_events.append(note)
         return self._decision(reason, note.message)
 
-    def _without_pools(self) -> Decision:
+    def _decide_without_pools(self) -> Decision:
         key, status = self._request.claim.key, self._request.status
         if self._validator.is_status_foreign():
             self._allocator.unassign(key)
@@ -220,8 +220,8 @@ class Pass:
             if isinstance(validated, Legal):
                 self._record(ips, validated)
                 return True
-            if ips == self._wanted_of_status() and validated.refused is not None:
-                text = self._explained(validated.refused, ips)
+            if ips == self._wanted_status_ips() and validated.refused is not None:
+                text = self._explain_refusal(validated.refused, ips)
                 self._loss = self._why_illegal(validated.refused, ips)
                 self._new_events.append(events.clear_assignment(self._request.claim.key, text))
         return False
@@ -229,21 +229,21 @@ class Pass:
     def _why_illegal(self, refused: Refused, ips: tuple[IPAddress, ...]) -> str:
         if refused.reason is not Reason.NOT_IN_POOL:
             return refused.explanation
-        outside = ", ".join(map(str, self._uncovered(ips)))
+        outside = ", ".join(map(str, self._ips_outside_pools(ips)))
         return f"no pool has {outside} any more" if outside else refused.cause
 
     def _candidates(self) -> Iterable[tuple[IPAddress, ...]]:
         """Return the sets of addresses that the Service might keep, the preferred one first."""
-        status, held = self._wanted_of_status(), self._wanted(self._held())
+        status, held = self._wanted_status_ips(), self._wanted_ips(self._held_ips())
         if set(held) == set(status):
             return [status]
         # if it holds more, the status does not show all of it yet, or no more
         return [held, status] if set(held) > set(status) else [status, held]
 
-    def _wanted_of_status(self) -> tuple[IPAddress, ...]:
-        return self._wanted(self._shown())
+    def _wanted_status_ips(self) -> tuple[IPAddress, ...]:
+        return self._wanted_ips(self._own_status_ips())
 
-    def _shown(self) -> tuple[IPAddress, ...]:
+    def _own_status_ips(self) -> tuple[IPAddress, ...]:
         """Return the addresses in the Service's status, except another load balancer's.
 
         All count as ours if the Service has the annotation `ip-allocated-from-pool`. Since `kubectl
@@ -259,7 +259,7 @@ class Pass:
             if self._allocator.pool_covering(ip) and self._request_allocator.is_unused(ip)
         )
 
-    def _wanted(self, ips: tuple[IPAddress, ...]) -> tuple[IPAddress, ...]:
+    def _wanted_ips(self, ips: tuple[IPAddress, ...]) -> tuple[IPAddress, ...]:
         """Return those of `ips` that still match what the Service requests.
 
         Frozen addresses are kept even if the Service now requests another address (C-17).
@@ -270,7 +270,7 @@ class Pass:
             return ips
         return request.still_wanted(ips)
 
-    def _held(self) -> tuple[IPAddress, ...]:
+    def _held_ips(self) -> tuple[IPAddress, ...]:
         allocation = self._allocator.allocations.get(self._request.claim.key)
         return () if allocation is None else allocation.ips
 
@@ -285,24 +285,24 @@ class Pass:
 
         Return whether it keeps them. The cause may be temporary, such as a pool being replaced.
         """
-        held = self._request.still_wanted(self._held())
+        held = self._request.still_wanted(self._held_ips())
         if not held or not self._validator.may_keep_for_now(held):
             return False
         self._allocator.hold_in_doubt(self._request.claim, held)
         self._new_events.clear()
         return True
 
-    def _keep_some(self) -> bool:
+    def _keep_legal_ips(self) -> bool:
         """Let the Service keep those of its addresses that are still allowed; False if none.
 
         If the Service requires both IP families and the allowed addresses cover just one, it keeps
         them only if their pool can supply an address of the missing family.
         """
         request, filler = self._request, Filler(self._request_allocator)
-        for ips in self._validator.legal_parts((*self._shown(), *self._held())):
+        for ips in self._validator.legal_parts((*self._own_status_ips(), *self._held_ips())):
             is_enough = request.may_hold_family_of(ips)
             # another balancer's status stays, so a failed attempt would recur in every pass
-            if not (is_enough or self._held() or filler.can_add_other_family(ips[0])):
+            if not (is_enough or self._held_ips() or filler.can_add_other_family(ips[0])):
                 continue
             if isinstance(self._allocator.assign(request.claim, ips), Refused):
                 continue
@@ -316,7 +316,7 @@ class Pass:
     def _follow_reservation(self) -> Decision | None:
         """Move a new Service to its reservation, which was applied just after it."""
         requested = self._request.requested
-        lacking = frozenset(requested.reserved).difference(self._held())
+        lacking = frozenset(requested.reserved).difference(self._held_ips())
         if not (self._situation.follows_reservation and lacking) or requested.ips:
             return None
         self._waits = Waits(addresses=lacking)
@@ -360,9 +360,9 @@ class Pass:
         needs no second one.
         """
         request = self._request
-        if not request.is_prefer_dual or families_of(self._held()) == Family.DUAL:
+        if not request.is_prefer_dual or families_of(self._held_ips()) == Family.DUAL:
             return ()
-        version, filler = other_family(self._held()[0].version), Filler(self._request_allocator)
+        version, filler = other_family(self._held_ips()[0].version), Filler(self._request_allocator)
         extra: Assigned | Refused | None = None
         if filler.has_destined(version) and request.requested.has_room((), version):
             extra = filler.add_other_family()
@@ -372,7 +372,7 @@ class Pass:
             return ()
         if isinstance(extra, Refused) and extra.reason != Reason.NO_ADDRESS_OF_FAMILY:
             self._standing_events.append(
-                events.additional_assign_failed(self._explained(extra, ()))
+                events.additional_assign_failed(self._explain_refusal(extra, ()))
             )
             self._waits = Waits(
                 addresses=frozenset(request.requested.reserved),
@@ -389,7 +389,7 @@ class Pass:
         if not may_lack or not (refusals := Filler(self._request_allocator).fill()):
             return
         first = min(refusals, key=lambda refusal: refusal.reason is not Reason.OLDER_SPEAKERS)
-        text = self._explained(first, request.requested.ips)
+        text = self._explain_refusal(first, request.requested.ips)
         self._shortfall = Verdict(
             reason=first.reason,
             text=first.text,
@@ -397,7 +397,7 @@ class Pass:
             cause=first.cause,
             pools=first.pools,
         )
-        self._standing_events.append(events.addresses_missing(self._held(), text))
+        self._standing_events.append(events.addresses_missing(self._held_ips(), text))
         self._waits = waits_after(request, refusals, also=self._waits)
 
     # step 9: give it new ones
@@ -411,7 +411,7 @@ class Pass:
         self._rule, given = self._request_allocator.allocate()
         if isinstance(given, Refused):
             requested = self._request.requested
-            text = self._explained(given, requested.ips or requested.reserved)
+            text = self._explain_refusal(given, requested.ips or requested.reserved)
             self._standing_events.append(events.allocation_failed(self._request.claim.key, text))
             self._explanation, self._cause = text, given.cause
             self._note_outside_pools(given)
@@ -424,21 +424,24 @@ class Pass:
         self._fill()
         return self._decision(Reason.CHOSEN, "", given.pools)
 
-    def _explained(self, refused: Refused, ips: tuple[IPAddress, ...]) -> str:
+    def _explain_refusal(self, refused: Refused, ips: tuple[IPAddress, ...]) -> str:
         namespace = self._situation.namespace
         if refused.reason is Reason.BAD_REQUEST and self._request.requested.error:
             return self._request_error()
         if refused.reason is Reason.NOT_IN_POOL and not refused.cause:
-            withheld = self._pools.why_withheld(self._uncovered(ips))
+            withheld = self._pools.why_withheld(self._ips_outside_pools(ips))
             if withheld is not None:
                 refused = replace(refused, cause=events.withheld(withheld, namespace))
         return events.search_error(refused, namespace)
 
-    def _uncovered(self, ips: tuple[IPAddress, ...]) -> list[IPAddress]:
+    def _ips_outside_pools(self, ips: tuple[IPAddress, ...]) -> list[IPAddress]:
         return [ip for ip in ips if self._allocator.is_uncovered([ip])]
 
     def _note_outside_pools(self, refused: Refused) -> None:
-        namespace, ips = self._situation.namespace, self._uncovered(self._request.requested.ips)
+        namespace, ips = (
+            self._situation.namespace,
+            self._ips_outside_pools(self._request.requested.ips),
+        )
         outside = [ip for ip in ips if self._pools.why_withheld([ip]) is None]
         if namespace and outside and refused.reason is Reason.NOT_IN_POOL:
             self._standing_events.append(

@@ -183,7 +183,7 @@ class Engine:
             self._written.forget_versions(service.key)
             self._note_holder(service)
         self._is_adopted = True
-        return self._woken().union(woken, (service.key for service in unsettled))
+        return self._services_to_wake().union(woken, (service.key for service in unsettled))
 
     def adopt_if_legal(self, service: Service) -> bool:
         """Load the addresses in one Service's status into the allocator, if it may keep them.
@@ -245,7 +245,7 @@ class Engine:
         For a deleted Node, pass no addresses.
         """
         concerned = self._allocator.set_foreign(node, uses_of_node(node, addresses))
-        return concerned | self._woken()
+        return concerned | self._services_to_wake()
 
     def set_host(self, ip: IPAddress, mac: MacAddress | None) -> frozenset[ServiceKey]:
         """Record a speaker's report that a host outside the cluster uses a newly assigned address.
@@ -267,7 +267,7 @@ class Engine:
         self._note_status(service)
         uses = uses_of_service(service, is_handled=self._is_handled(service))
         concerned = self._allocator.set_foreign(service.key, uses) | self._note_request(service)
-        return concerned | self._woken()
+        return concerned | self._services_to_wake()
 
     def converge(
         self, service: Service, *, now: float = 0.0, wall: datetime | None = None
@@ -292,7 +292,7 @@ class Engine:
         concerned |= self._allocator.set_foreign(key, uses)
         if not is_handled:
             return self._let_go(service, concerned | self._note_request(service))
-        had = self._in_use(key)
+        had = self._ips_in_use(key)
         self._allocator.set_leaving(key, ())
         untold_s = self._report_delay_s(service, self._pools, now)
         situation = self._situation_of(service, wall, is_unreported=untold_s is not None)
@@ -325,7 +325,7 @@ class Engine:
             is_repeat=bool(events) and events == reported,
             reported=reported,
             verdict=decision.verdict,
-            wake=(self._woken() | concerned) - {key},
+            wake=(self._services_to_wake() | concerned) - {key},
             look_again_s=earliest(
                 untold_s, self._look_again_s(key, decision, now), self._holdback_s(key, decision)
             ),
@@ -352,12 +352,12 @@ class Engine:
             version = service.resource_version if known.refused_version else ""
             duplicates = known.duplicates.intersection(shown)
             self._known[key] = replace(known, duplicates=duplicates, refused_version=version)
-        return self._woken() - {key}
+        return self._services_to_wake() - {key}
 
     def forget(self, key: ServiceKey, *, now: float = 0.0) -> frozenset[ServiceKey]:
         """Release a deleted Service's addresses; return the Services to reconcile again."""
         self._now = max(self._now, now)
-        held, had = self._allocator.allocations.get(key), self._in_use(key)
+        held, had = self._allocator.allocations.get(key), self._ips_in_use(key)
         manifest = self._manifests.pop(key, None)
         if held is not None:
             self._former.put(key, held.ips, manifest)
@@ -379,7 +379,7 @@ class Engine:
         concerned = self._allocator.set_foreign(key, ()) | self._promises.note(key, None)
         for ip in filter(self._promises.is_promised, had):
             self._allocator.holdbacks.yield_to_request(ip)
-        return (self._woken() | concerned) - {key}
+        return (self._services_to_wake() | concerned) - {key}
 
     def current_events(self, key: ServiceKey) -> tuple[EventNote, ...]:
         """Return a Service's current Warning events, to be sent again before they expire.
@@ -450,7 +450,7 @@ class Engine:
         before = self._manifests.get(service.key)
         if before is None or before.uid == service.uid or service.ingress:
             return False
-        is_awaited = any(map(self._promises.is_requested, self._in_use(service.key)))
+        is_awaited = any(map(self._promises.is_requested, self._ips_in_use(service.key)))
         return is_awaited or not before.is_kept_by(service, pools)
 
     def _hold_back(
@@ -484,7 +484,7 @@ class Engine:
         woken = self._promises.note(service.key, service if self._is_handled(service) else None)
         return frozenset(key for key in woken if key in self._known)
 
-    def _in_use(self, key: ServiceKey) -> tuple[IPAddress, ...]:
+    def _ips_in_use(self, key: ServiceKey) -> tuple[IPAddress, ...]:
         """Return the addresses held or still reserved for a Service that its status has shown."""
         held, unwritten = self._allocator.allocations.get(key), self._unconfirmed.get(key)
         ips = (*(() if held is None else held.ips), *self._allocator.leaving(key))
@@ -550,10 +550,10 @@ class Engine:
         held = self._allocator.allocations.get(key)
         if held is None and not self._allocator.leaving(key):
             self._known.pop(key, None)
-            wake = (self._woken() | concerned) - {key}
+            wake = (self._services_to_wake() | concerned) - {key}
             return untouched(service, Reason.OTHER_CLASS, wake)
         ours = set(held.ips if held is not None else ()) | set(self._allocator.leaving(key))
-        had = self._in_use(key)
+        had = self._ips_in_use(key)
         is_ours = ours >= set(service.addresses_in_status)
         self._unconfirmed.drop(key)
         self._allocator.unassign(key)
@@ -571,7 +571,7 @@ class Engine:
             events=(),
             is_repeat=False,
             verdict=Verdict(reason=Reason.OTHER_CLASS),
-            wake=(self._woken() | concerned) - {key},
+            wake=(self._services_to_wake() | concerned) - {key},
         )
 
     def _mark_leaving(
@@ -593,5 +593,5 @@ class Engine:
         if (known := known_after(service, decision)) != NOTHING_KNOWN:
             self._known[key] = known
 
-    def _woken(self) -> frozenset[ServiceKey]:
+    def _services_to_wake(self) -> frozenset[ServiceKey]:
         return frozenset(self._waiting.woken_by(self._allocator.changes()))

@@ -60,41 +60,41 @@ _ADVICE: Final = {
 
 def allocation_failed(key: ServiceKey, error: str) -> EventNote:
     """Return the warning that no address could be assigned."""
-    return _warn("AllocationFailed", f"Failed to allocate IP for {quote(key)}: {error}")
+    return _warning_event("AllocationFailed", f"Failed to allocate IP for {quote(key)}: {error}")
 
 
 def ip_allocated(ips: Sequence[IPAddress]) -> EventNote:
     """Return the event that names the assigned addresses."""
-    return _normal("IPAllocated", f"Assigned IP {quote_list(ips)}")
+    return _normal_event("IPAllocated", f"Assigned IP {quote_list(ips)}")
 
 
 def additional_ip_allocated(ip: IPAddress) -> EventNote:
     """Return the event that the Service was assigned a further address."""
-    return _normal("IPAllocated", f"Assigned additional IP {quote(ip)}")
+    return _normal_event("IPAllocated", f"Assigned additional IP {quote(ip)}")
 
 
 def additional_assign_failed(error: str) -> EventNote:
     """Return the event that a PreferDualStack Service could not get its second address."""
-    return _normal(
+    return _normal_event(
         "AdditionalAssignFailed", f"cannot assign additional IP in PreferDualStack: {error}"
     )
 
 
 def addresses_missing(held: Sequence[IPAddress], error: str) -> EventNote:
     """Return the warning that a Service has fewer addresses than it asks for."""
-    return _warn(
+    return _warning_event(
         "AddressesMissing", f"the Service asks for more addresses than {quote_list(held)}: {error}"
     )
 
 
 def addresses_released(ips: Sequence[IPAddress]) -> EventNote:
     """Return the event that some of a Service's addresses were released."""
-    return _normal("IPReleased", f"Released IP {quote_list(ips)}")
+    return _normal_event("IPReleased", f"Released IP {quote_list(ips)}")
 
 
 def clear_assignment(key: ServiceKey, error: str) -> EventNote:
     """Return the event that explains why a Service loses its address."""
-    return _normal(
+    return _normal_event(
         "ClearAssignment",
         f"current IP for {quote(key)} not allowed by config, "
         f"will attempt for new IP assignment: {error}",
@@ -103,13 +103,13 @@ def clear_assignment(key: ServiceKey, error: str) -> EventNote:
 
 def load_balancer_failed(error: str) -> EventNote:
     """Return the warning that the requested addresses are invalid."""
-    return _warn("LoadBalancerFailed", f"invalid requested loadbalancer IPs: {error}")
+    return _warning_event("LoadBalancerFailed", f"invalid requested loadbalancer IPs: {error}")
 
 
 def not_enough_cluster_ips(cluster_ips: Iterable[RequestedAddress]) -> EventNote:
     """Return the warning that a RequireDualStack Service lacks a second cluster IP."""
     listed = " ".join(str(ip) for ip in cluster_ips)
-    return _warn(
+    return _warning_event(
         "not enough clusterips",
         f"Service requires dual stack but not enough clusterips [{listed}]",
     )
@@ -117,7 +117,7 @@ def not_enough_cluster_ips(cluster_ips: Iterable[RequestedAddress]) -> EventNote
 
 def no_family_of_status(ips: Sequence[RequestedAddress]) -> EventNote:
     """Return the warning that a Service's status IPs are not one address or a dual-stack pair."""
-    return _warn(
+    return _warning_event(
         "nolbIPsIPFamily",
         f"Failed to retrieve LBIPs IPFamily for {quote_list(ips)}: {family_error(ips)}",
     )
@@ -125,7 +125,7 @@ def no_family_of_status(ips: Sequence[RequestedAddress]) -> EventNote:
 
 def no_family_of_cluster_ips(ips: Sequence[RequestedAddress]) -> EventNote:
     """Return the warning that the cluster IPs are neither one address nor a dual-stack pair."""
-    return _warn(
+    return _warning_event(
         "noclusterIPsIPFamily",
         f"Failed to retrieve ClusterIPs IPFamily for {quote_list(ips)} {ips[0]}: "
         f"{family_error(ips)}",
@@ -137,7 +137,7 @@ def address_frozen(
 ) -> EventNote:
     """Return the warning that an address is kept although no valid pool contains it (C-17)."""
     names = ", ".join(sorted(invalid))
-    return _warn(
+    return _warning_event(
         "AddressFrozen",
         f"Keeping {quote_list(ips)} for {quote(key)}, which no valid address pool holds, "
         f"until these address pools are valid: {names}",
@@ -146,7 +146,9 @@ def address_frozen(
 
 def address_without_definition(key: ServiceKey, ips: Sequence[IPAddress]) -> EventNote:
     """Return the warning that an address is kept although the IPAddressPool CRD is gone."""
-    return _warn("AddressFrozen", f"Keeping {quote_list(ips)} for {quote(key)}: {LOST_POOLS_TEXT}")
+    return _warning_event(
+        "AddressFrozen", f"Keeping {quote_list(ips)} for {quote(key)}: {LOST_POOLS_TEXT}"
+    )
 
 
 def address_in_use(uses: Sequence[ForeignUse]) -> EventNote:
@@ -154,7 +156,7 @@ def address_in_use(uses: Sequence[ForeignUse]) -> EventNote:
     told = [f"{quote(use.ip)} is also {use.describe()}: {_ADVICE[use.kind]}" for use in uses]
     if len(told) > _MAX_USES:
         told[_MAX_USES:] = [f"and {len(told) - _MAX_USES} more"]
-    return _warn("AddressInUse", "; ".join(told))
+    return _warning_event("AddressInUse", "; ".join(told))
 
 
 def duplicate_address(holders: Mapping[IPAddress, Collection[ServiceKey]]) -> EventNote:
@@ -163,7 +165,7 @@ def duplicate_address(holders: Mapping[IPAddress, Collection[ServiceKey]]) -> Ev
         f"{quote(ip)} was also assigned to {min(keys)}, which keeps it"
         for ip, keys in holders.items()
     ]
-    return _warn(
+    return _warning_event(
         "DuplicateAddress",
         f"{'; '.join(told)}. The two may not share it, so it is removed from this Service. The "
         "usual causes are a restored backup, and another program that writes the status",
@@ -172,7 +174,7 @@ def duplicate_address(holders: Mapping[IPAddress, Collection[ServiceKey]]) -> Ev
 
 def too_many_external_ips() -> EventNote:
     """Return the warning that only the beginning of `spec.externalIPs` is read."""
-    return _warn(
+    return _warning_event(
         "TooManyExternalIPs",
         f"only the first {MAX_EXTERNAL_IPS} of spec.externalIPs are read, so a pool may assign the "
         "others to another Service: shorten the list",
@@ -182,7 +184,7 @@ def too_many_external_ips() -> EventNote:
 def link_local(ips: Sequence[IPAddress]) -> EventNote:
     """Return the warning that an address is link-local, so routers do not forward to it."""
     found = quote_list([ip for ip in ips if ip.is_link_local])
-    return _warn(
+    return _warning_event(
         "LinkLocalAddress",
         f"{found} is link-local: only hosts on the same network segment can reach it",
     )
@@ -190,7 +192,7 @@ def link_local(ips: Sequence[IPAddress]) -> EventNote:
 
 def pool_not_found(pool: PoolName, existing: Collection[PoolName], *, annotation: str) -> EventNote:
     """Return the warning that the requested pool does not exist, with a suggested name."""
-    return _warn(
+    return _warning_event(
         "AddressPoolNotFound",
         f"the annotation {annotation} names the address pool {quote_short(pool)}, which does not "
         f"exist, so the annotation is ignored; {explain_name(pool, existing)}",
@@ -215,18 +217,20 @@ def address_not_in_pool(ips: Sequence[IPAddress], pools: PoolSet, namespace: str
     ]
     if len(pools.pools) > _MAX_POOLS:
         listed.append(f"`kubectl get ipaddresspools -n {namespace}` shows all")
-    return _warn("AddressNotInPool", f"{text}. Pool {'; '.join(listed)}" if listed else text)
+    return _warning_event(
+        "AddressNotInPool", f"{text}. Pool {'; '.join(listed)}" if listed else text
+    )
 
 
 def annotations_ignored(sentences: Iterable[str]) -> EventNote:
     """Return the warning that some of a Service's annotations have no effect."""
-    return _warn("AnnotationIgnored", "; ".join(sentences))
+    return _warning_event("AnnotationIgnored", "; ".join(sentences))
 
 
 def stale_pool_annotation(value: str, pool: PoolName) -> EventNote:
     """Return the warning that the legacy `ip-allocated-from-pool` annotation is outdated."""
     name = Annotation.IP_ALLOCATED_FROM_POOL.legacy
-    return _warn(
+    return _warning_event(
         "StaleAnnotation",
         f"the annotation {name} says {quote(value)}, but the address is from the address pool "
         f"{quote(pool)}: it is a left-over of an earlier release, remove it",
@@ -235,7 +239,7 @@ def stale_pool_annotation(value: str, pool: PoolName) -> EventNote:
 
 def where_pools_are_looked_for(namespace: str) -> EventNote:
     """Return the warning that pools are read from one namespace only, which has none."""
-    return _warn(
+    return _warning_event(
         "NoAddressPool",
         f"address pools are looked for in the namespace {quote(namespace)} only; "
         "`kubectl get ipaddresspools -A` shows where there are any. Pools in a ConfigMap, as "
@@ -282,9 +286,9 @@ def search_error(refused: Refused, namespace: str = "") -> str:
     return f"{text} ({hint})" if hint and namespace else text
 
 
-def _normal(reason: str, message: str) -> EventNote:
+def _normal_event(reason: str, message: str) -> EventNote:
     return EventNote(EventType.NORMAL, reason, cut_message(message))
 
 
-def _warn(reason: str, message: str) -> EventNote:
+def _warning_event(reason: str, message: str) -> EventNote:
     return EventNote(EventType.WARNING, reason, cut_message(message))

@@ -24,8 +24,8 @@ class Filler:
     def fill(self) -> list[Refused]:
         """Assign as many missing addresses as possible; return the refusals for the rest."""
         requested = self.request_allocator.request.requested
-        refusals = [self._add(ip) for ip in requested.ips if ip not in self._held]
-        refusals += map(self._add_unnamed, sorted({ip.version for ip in self._held}))
+        refusals = [self._add(ip) for ip in requested.ips if ip not in self._held_ips]
+        refusals += map(self._add_unnamed, sorted({ip.version for ip in self._held_ips}))
         return [refused for refused in refusals if refused is not None]
 
     def can_add_other_family(self, kept: IPAddress) -> bool:
@@ -33,7 +33,7 @@ class Filler:
         request_allocator = self.request_allocator
         if named := [
             ip for ip in request_allocator.request.requested.ips if ip.version != kept.version
-        ] or self._destined(other_family(kept.version), beside=kept):
+        ] or self._reserved_or_renumbered_ips(other_family(kept.version), beside=kept):
             return any(request_allocator.refusal_of([kept, ip]) is None for ip in named)
         return request_allocator.allocator.has_other_family(request_allocator.request.claim, kept)
 
@@ -42,12 +42,12 @@ class Filler:
 
         If the Service requests addresses of that family, only those are tried.
         """
-        version = other_family(self._held[0].version)
+        version = other_family(self._held_ips[0].version)
         named = [ip for ip in self.request_allocator.request.requested.ips if ip.version == version]
         return self._add_any(named) if named else self._choose(version)
 
     @property
-    def _held(self) -> tuple[IPAddress, ...]:
+    def _held_ips(self) -> tuple[IPAddress, ...]:
         return self.request_allocator.allocator.allocations[
             self.request_allocator.request.claim.key
         ].ips
@@ -56,18 +56,20 @@ class Filler:
         request_allocator = self.request_allocator
         if not request_allocator.request.has_family_of(ip):
             return request_allocator.family_mismatch([ip])
-        if refused := self._older_speakers(ip.version) or request_allocator.refusal_of([ip]):
+        if refused := self._older_speakers_refusal(ip.version) or request_allocator.refusal_of(
+            [ip]
+        ):
             return refused
         given = request_allocator.allocator.assign(
-            request_allocator.request.claim, (*self._held, ip)
+            request_allocator.request.claim, (*self._held_ips, ip)
         )
         return given if isinstance(given, Refused) else None
 
     def has_destined(self, version: int) -> bool:
         """Return whether a reservation or a new prefix determines an address that is lacking."""
-        return bool(self._destined(version, beside=self._held[0]))
+        return bool(self._reserved_or_renumbered_ips(version, beside=self._held_ips[0]))
 
-    def _destined(self, version: int, *, beside: IPAddress) -> list[IPAddress]:
+    def _reserved_or_renumbered_ips(self, version: int, *, beside: IPAddress) -> list[IPAddress]:
         """Return the lacking reserved addresses in the pool of `beside`, or else the renumbered."""
         request, allocator = self.request_allocator.request, self.request_allocator.allocator
 
@@ -92,10 +94,10 @@ class Filler:
 
     def _add_unnamed(self, version: int) -> Refused | None:
         requested = self.request_allocator.request.requested
-        while requested.lacks_unnamed(self._held, version) or (
-            requested.has_room(self._held, version) and self.has_destined(version)
+        while requested.lacks_unnamed(self._held_ips, version) or (
+            requested.has_room(self._held_ips, version) and self.has_destined(version)
         ):
-            if refused := self._older_speakers(version) or self._choose(version):
+            if refused := self._older_speakers_refusal(version) or self._choose(version):
                 return refused
         return None
 
@@ -104,13 +106,13 @@ class Filler:
 
         Addresses that a Service requests explicitly are skipped. Return a refusal or None.
         """
-        if destined := self._destined(version, beside=self._held[0]):
+        if destined := self._reserved_or_renumbered_ips(version, beside=self._held_ips[0]):
             return self._add_any(destined)
         request_allocator = self.request_allocator
         for ip in request_allocator.situation.former:
             is_new = (
                 ip.version == version
-                and ip not in self._held
+                and ip not in self._held_ips
                 and request_allocator.may_return_to(ip)
             )
             if is_new and not self._is_requested(ip) and self._add(ip) is None:
@@ -123,9 +125,9 @@ class Filler:
     def _is_requested(self, ip: IPAddress) -> bool:
         return ip in self.request_allocator.request.requested.ips
 
-    def _older_speakers(self, version: int) -> Refused | None:
+    def _older_speakers_refusal(self, version: int) -> Refused | None:
         nodes = self.request_allocator.situation.older_speakers
-        if not nodes or all(ip.version != version for ip in self._held):
+        if not nodes or all(ip.version != version for ip in self._held_ips):
             return None
         return Refused(
             Reason.OLDER_SPEAKERS,

@@ -53,8 +53,8 @@ def ignored_annotations(service: Service, pool: PoolName | None) -> list[str]:
     unknown = filter(None, map(_explain_unknown, service.unknown_annotations))
     return [
         *unknown,
-        *_overridden(service),
-        *_written_as_labels(service, pool),
+        *_explain_overridden_annotations(service),
+        *_explain_misplaced_labels(service, pool),
         *_ineffective_opt_in(service),
     ]
 
@@ -123,7 +123,7 @@ def _ineffective_opt_in(service: Service) -> list[str]:
     return [f"the annotation {OTHER_PODS_ANNOTATION} has no effect: {remedy}"]
 
 
-def _overridden(service: Service) -> list[str]:
+def _explain_overridden_annotations(service: Service) -> list[str]:
     found = []
     for name, ignored in service.annotations.items():
         annotation = _NAMES.get(name)
@@ -143,7 +143,7 @@ def _addresses(text: str) -> set[object]:
     return {parse_address(part.strip()) for part in text.split(",", 2)}
 
 
-def _written_as_labels(service: Service, pool: PoolName | None) -> list[str]:
+def _explain_misplaced_labels(service: Service, pool: PoolName | None) -> list[str]:
     # a pool may select Services by a label with its name, which then has the intended effect
     return [
         f"{name} is a label here and is not read as a request: move it to metadata.annotations"

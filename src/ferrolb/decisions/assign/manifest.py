@@ -37,14 +37,14 @@ class Manifest(NamedTuple):
 
         Both manifests are compared with today's pools, so a new pool or priority is no change.
         """
-        if self.wishes != _wishes(service):
+        if self.wishes != _request_hash(service):
             return False
         if service.annotation(Annotation.ADDRESS_POOL) in pools.pools:
             return True
         claim = claim_of(service)
         labels = claim.labels if self.labels is None else self.labels
         before = replace(claim, labels=labels, load_balancer_class=self.load_balancer_class)
-        return _matching(before, pools) == _matching(claim, pools)
+        return _matching_pools(before, pools) == _matching_pools(claim, pools)
 
 
 def manifest_of(service: Service, held: Sequence[IPAddress] = ()) -> Manifest:
@@ -53,17 +53,17 @@ def manifest_of(service: Service, held: Sequence[IPAddress] = ()) -> Manifest:
     requested = tuple(ip for ip in held if ip in named)
     labels = service.labels if len(service.labels) <= _MAX_LABELS else None
     return Manifest(
-        service.uid, _wishes(service), labels, service.load_balancer_class or "", requested
+        service.uid, _request_hash(service), labels, service.load_balancer_class or "", requested
     )
 
 
-def _wishes(service: Service) -> int:
+def _request_hash(service: Service) -> int:
     requested = address_request_of(service)
     sharing = service.annotation(Annotation.ALLOW_SHARED_IP)
     return hash((sharing, requested.pool, frozenset(requested.ips)))
 
 
-def _matching(claim: Claim, pools: PoolSet) -> list[PoolName]:
+def _matching_pools(claim: Claim, pools: PoolSet) -> list[PoolName]:
     return [
         name
         for name, pool in pools.pools.items()

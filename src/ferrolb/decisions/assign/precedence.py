@@ -75,28 +75,30 @@ class Precedence:
         for ip in request.still_wanted(held.ips):
             checked = allocator.check(request.claim, [ip])
             is_conflict = isinstance(checked, Refused) and checked.reason in _CONFLICTS
-            if not (is_conflict and _requests(service, ip, pools)):
+            if not (is_conflict and _requests_address(service, ip, pools)):
                 continue
             rivals = {
                 other
                 for other in allocator.holders(ip) - allocator.doubtful([ip]) - {key}
                 if request.claim.terms.conflicts_with(allocator.allocations[other].terms)
             }
-            if all(self._yields(other, to=key, ip=ip, pools=pools) for other in rivals):
+            if all(self._must_yield(other, to=key, ip=ip, pools=pools) for other in rivals):
                 yielding |= rivals
         for other in sorted(yielding):
             allocator.put_in_doubt(other)
         return frozenset(yielding)
 
-    def _yields(self, key: ServiceKey, *, to: ServiceKey, ip: IPAddress, pools: PoolSet) -> bool:
+    def _must_yield(
+        self, key: ServiceKey, *, to: ServiceKey, ip: IPAddress, pools: PoolSet
+    ) -> bool:
         sharer = self._sharers.get(key)
         return (
             sharer is not None
             and self._sharers[to].seniority(ip) <= sharer.seniority(ip)
-            and not _requests(sharer.service, ip, pools)
+            and not _requests_address(sharer.service, ip, pools)
         )
 
 
-def _requests(service: Service, ip: IPAddress, pools: PoolSet) -> bool:
+def _requests_address(service: Service, ip: IPAddress, pools: PoolSet) -> bool:
     requested = address_request_of(service, pools)
     return ip in requested.ips or ip in requested.reserved

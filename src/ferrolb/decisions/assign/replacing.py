@@ -106,7 +106,7 @@ class Replacer:
         return replace(
             decision,
             verdict=replace(decision.verdict, addresses=given.ips, pool=given.pool),
-            new_events=(*earlier, _address_replaced(ip, mac), assigned),
+            new_events=(*earlier, _address_replaced_event(ip, mac), assigned),
         )
 
     def _avoid(self, ip: IPAddress) -> None:
@@ -118,7 +118,7 @@ class Replacer:
             self._allocator.set_foreign(oldest, ())
 
 
-def _address_replaced(ip: IPAddress, mac: MacAddress) -> EventNote:
+def _address_replaced_event(ip: IPAddress, mac: MacAddress) -> EventNote:
     return EventNote(
         EventType.WARNING,
         "AddressReplaced",

@@ -82,12 +82,12 @@ def read_l2_advertisement(raw: Json) -> tuple[AdvertisementDraft, list[Issue]]:
         _report(
             reader,
             invalid.issue,
-            f"invalid label selector {invalid.selector}\n{_failed('node', name)}",
+            f"invalid label selector {invalid.selector}\n{_selector_error('node', name)}",
         )
     for invalid in services.invalid:
         text = f"invalid service selector {invalid.selector}: {invalid.issue.message}"
-        reader.report(invalid.issue.path, f"{text}\n{_failed('service', name)}")
-    preferred = _preferred(spec, name, reader)
+        reader.report(invalid.issue.path, f"{text}\n{_selector_error('service', name)}")
+    preferred = _read_preferred_selectors(spec, name, reader)
     for invalid in pool_selectors.invalid:
         _report(reader, invalid.issue, f"invalid label selector {invalid.selector}")
     draft = AdvertisementDraft(
@@ -102,7 +102,7 @@ def read_l2_advertisement(raw: Json) -> tuple[AdvertisementDraft, list[Issue]]:
     return draft, reader.issues
 
 
-def _failed(kind: str, name: str) -> str:
+def _selector_error(kind: str, name: str) -> str:
     return f"failed to parse {kind} selector for {name}"
 
 
@@ -123,7 +123,7 @@ def _interfaces(spec: JsonObject, reader: Reader) -> frozenset[str]:
     return frozenset(text for _, text in reader.texts(spec.get("interfaces"), "spec.interfaces"))
 
 
-def _preferred(
+def _read_preferred_selectors(
     spec: JsonObject, name: str, reader: Reader
 ) -> tuple[tuple[int, LabelSelector], ...]:
     found: list[tuple[int, LabelSelector]] = []

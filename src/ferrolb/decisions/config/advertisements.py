@@ -173,7 +173,7 @@ def _choose_version(
     written = selected_by(draft) if is_selection_readable(issues) else Selected()
     if not issues:
         before = before or draft
-        draft = _annotated(draft, raw, before=before)
+        draft = _apply_annotations(draft, raw, before=before)
         version, issues = objects.leftovers.keep(
             draft, before, selection=selection, now=objects.read_at
         )
@@ -185,7 +185,7 @@ def _choose_version(
     return replace(version, extent=extent), [*issues, *limit_issues(extent)]
 
 
-def _annotated(
+def _apply_annotations(
     draft: AdvertisementDraft, raw: Json, *, before: AdvertisementDraft
 ) -> AdvertisementDraft:
     """Return the advertisement with the settings from its annotations.
@@ -268,7 +268,7 @@ class _Resolver:
                 nodes=nodes,
                 interfaces=draft.interfaces,
                 service_selectors=draft.service_selectors,
-                preferred=self._preferred(draft, nodes),
+                preferred=self._preference_scores(draft, nodes),
                 failback_s=draft.failback_s,
                 asks_for_failback=draft.asks_for_failback,
                 is_spread=draft.is_spread,
@@ -280,7 +280,7 @@ class _Resolver:
             )
         return self._advertisements[id(draft)]
 
-    def _preferred(
+    def _preference_scores(
         self, draft: AdvertisementDraft, nodes: frozenset[NodeName]
     ) -> Mapping[NodeName, int]:
         scores: dict[NodeName, int] = {}

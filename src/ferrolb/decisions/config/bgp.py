@@ -93,10 +93,12 @@ def parse_bgp(objects: BgpObjects, *, accepted: AcceptedBgp) -> BgpConfig:
     return BgpConfig(
         peers=tuple(peer for peer in sessions if peer.is_at(labels)),
         bfd_profiles=tuple(peers.profiles.values()),
-        by_pool=MappingProxyType(_by_pool(here, objects)),
+        by_pool=MappingProxyType(_advertisements_by_pool(here, objects)),
         defaults=tuple(one for one in here if one.selects_every_pool),
         other_peers=tuple(peer for peer in sessions if not peer.is_at(labels)),
-        other_by_pool=MappingProxyType(_by_pool(elsewhere, objects) if elsewhere else {}),
+        other_by_pool=MappingProxyType(
+            _advertisements_by_pool(elsewhere, objects) if elsewhere else {}
+        ),
         twins=peers.twins,
         errors=peers.errors + routes.errors,
         without_password=_without_password(objects.peers, peers.errors, peers.peers),
@@ -161,7 +163,7 @@ def _without_password(
     )
 
 
-def _by_pool(
+def _advertisements_by_pool(
     advertisements: Sequence[BgpAdvertisement], objects: BgpObjects
 ) -> dict[PoolName, tuple[BgpAdvertisement, ...]]:
     selection = PoolSelection(objects.pools)

@@ -40,7 +40,7 @@ def read_bgp_advertisement(
     spec = reader.mapping(reader.mapping(raw, "").get("spec"), "spec")
     name = object_name(raw)[1]
     pools, references, peers = (
-        _unique(spec, key, words, reader)
+        _read_unique_texts(spec, key, words, reader)
         for key, words in (
             ("ipAddressPools", "ipAddressPools"),
             ("communities", "community"),
@@ -61,8 +61,10 @@ def read_bgp_advertisement(
         peers=frozenset(peers),
         pools=frozenset(PoolName(pool) for pool in pools),
         pool_selectors=pool_selectors,
-        node_selectors=_selectors(spec, "nodeSelectors", _failed("node", name), reader),
-        service_selectors=_selectors(spec, "serviceSelectors", _failed("service", name), reader),
+        node_selectors=_selectors(spec, "nodeSelectors", _selector_error("node", name), reader),
+        service_selectors=_selectors(
+            spec, "serviceSelectors", _selector_error("service", name), reader
+        ),
         med=annotated.med,
         prepend=annotated.prepend,
         answers_ping=bool(read_answer_ping(raw)[0]),
@@ -84,11 +86,11 @@ def legacy_advertisements(
     return tuple(advertisement for advertisement, issues in read if not issues)
 
 
-def _failed(kind: str, name: str) -> str:
+def _selector_error(kind: str, name: str) -> str:
     return f"failed to parse {kind} selector for {name}"
 
 
-def _unique(spec: JsonObject, key: str, words: str, reader: Reader) -> dict[str, str]:
+def _read_unique_texts(spec: JsonObject, key: str, words: str, reader: Reader) -> dict[str, str]:
     """Return each text of a list with its path; record an issue for each duplicate."""
     found: dict[str, str] = {}
     for where, text in reader.texts(spec.get(key), f"spec.{key}"):

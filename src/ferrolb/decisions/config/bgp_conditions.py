@@ -74,8 +74,8 @@ def native_condition(
             f"{PREPEND} has no effect within one AS, use localPref or {MED}: "
             f"BGPAdvertisement {_names(useless)}"
         )
-    lines += [_left(configuration, peers) for configuration in left]
-    lines += _unread(extras)
+    lines += [_describe_leftover(configuration, peers) for configuration in left]
+    lines += _raw_frr_warnings(extras)
     if not (lines or peers):
         return None
     return _condition(lines, ConditionReason.NATIVE_BGP, "the speaker on the node speaks BGP")
@@ -102,7 +102,7 @@ def frr_k8s_condition(
     """
     if not (peers or faults):
         return None
-    lines = [*faults, *_unread(extras)]
+    lines = [*faults, *_raw_frr_warnings(extras)]
     if annotated := [
         advertisement
         for advertisement in advertisements
@@ -139,7 +139,7 @@ def _condition(faults: Sequence[str], reason: ConditionReason, message: str) -> 
     )
 
 
-def _unread(extras: Sequence[Json]) -> list[str]:
+def _raw_frr_warnings(extras: Sequence[Json]) -> list[str]:
     """Return a warning for each ConfigMap with raw FRR configuration, which FerroLB ignores."""
     found = []
     for raw in extras:
@@ -153,7 +153,7 @@ def _unread(extras: Sequence[Json]) -> list[str]:
     return found
 
 
-def _left(configuration: Json, peers: Sequence[BgpPeer]) -> str:
+def _describe_leftover(configuration: Json, peers: Sequence[BgpPeer]) -> str:
     """Describe the effect of a leftover FRRConfiguration, and the command that deletes it."""
     namespace, name = object_name(configuration)
     served = frr_endpoints([configuration])

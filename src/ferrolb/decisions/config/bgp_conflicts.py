@@ -34,7 +34,8 @@ def pool_issues(
     competing = [
         other
         for other in others
-        if other.local_pref != advertisement.local_pref and _meet(advertisement, other, nodes)
+        if other.local_pref != advertisement.local_pref
+        and _share_node_and_peer(advertisement, other, nodes)
     ]
     issues: list[Issue] = []
     for pool, raw in pools:
@@ -74,7 +75,9 @@ def selects_pool(
     )
 
 
-def _meet(advertisement: BgpAdvertisement, other: BgpAdvertisement, nodes: Nodes) -> bool:
+def _share_node_and_peer(
+    advertisement: BgpAdvertisement, other: BgpAdvertisement, nodes: Nodes
+) -> bool:
     """Return whether two BGPAdvertisements apply to a common node and a common peer.
 
     Return False if either has service selectors.

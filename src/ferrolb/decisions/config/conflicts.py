@@ -95,7 +95,7 @@ class _Resolver(Generic[DraftT]):
         new_ledger: Callable[[], Ledger[DraftT]],
     ) -> None:
         self._candidates = candidates
-        self._accepted = _accepted_by_index(candidates, accepted)
+        self._accepted = _accepted_drafts_by_index(candidates, accepted)
         self._is_changed = [
             bool(candidate.issues)
             or index not in self._accepted
@@ -176,7 +176,7 @@ class _Resolver(Generic[DraftT]):
         )
 
 
-def _accepted_by_index(
+def _accepted_drafts_by_index(
     candidates: Sequence[Candidate[DraftT]], accepted: Mapping[ObjectRef, DraftT]
 ) -> dict[int, DraftT]:
     """Map each object's index in `candidates` to its last valid version; skip repeated objects."""

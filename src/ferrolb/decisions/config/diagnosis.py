@@ -54,7 +54,7 @@ def explain_line(text: str) -> str:
     if placeholder := explain_placeholder(text):
         return f"{placeholder}; write an address"
     typed = plain(text)
-    if entries := _several(typed):
+    if entries := _split_ranges(typed):
         shown = [*entries[:_SHOWN], *(["..."] if len(entries) > _SHOWN else [])]
         return f"it has {len(entries)} entries in one; list each by itself: {', '.join(shown)}"
     slips, mended = _repair(typed)
@@ -62,18 +62,18 @@ def explain_line(text: str) -> str:
         odd = odd_characters(text)
         wrong = [*([odd] if odd else []), *(slip.what for slip in slips)]
         return f"it has {' and '.join(wrong)}; write {mended}"
-    return _unmendable(typed.strip())
+    return _explain_unmendable(typed.strip())
 
 
 def explain_placeholder(text: str) -> str:
     """Return a sentence about the template placeholder in a text; "" if it has none."""
     found = _PLACEHOLDER.search(text[:MAX_EXPLAINED_CHARS])
-    return f"{_short(found[0])} is a placeholder that nothing has filled in" if found else ""
+    return f"{_shorten(found[0])} is a placeholder that nothing has filled in" if found else ""
 
 
 def intended_prefixes(line: str) -> list[IPNetwork]:
     """Guess the prefixes that an invalid line of `spec.addresses` means; for messages only."""
-    entries = _intended(line) if len(line) <= MAX_EXPLAINED_CHARS else ()
+    entries = _guess_entries(line) if len(line) <= MAX_EXPLAINED_CHARS else ()
     return [prefix for entry in entries for prefix in entry.prefixes]
 
 
@@ -92,7 +92,7 @@ def _explain_address(text: str, *, is_list: bool) -> str:
     bare = typed.strip(" \t\r\n\"'`[],;")
     if bare.lower() in _NO_VALUE:
         return f"it contains no address; remove it, or {_ONE_ADDRESS}"
-    entries = _intended(text)
+    entries = _guess_entries(text)
     if not entries:
         return _unmendable_address(bare)
     meant = [re.split(r"[-/]", entry.text)[0] for entry in entries]
@@ -108,10 +108,10 @@ def _explain_address(text: str, *, is_list: bool) -> str:
 
 
 @lru_cache(maxsize=256)
-def _intended(text: str) -> tuple[AddressEntry, ...]:
+def _guess_entries(text: str) -> tuple[AddressEntry, ...]:
     typed = plain(text)
     items = re.sub(r"(?m)^\s*-\s|[\[\]]", "", typed)
-    parsed = map(parse_entry, _several(items) or [_repair(typed.lstrip(",; "))[1]])
+    parsed = map(parse_entry, _split_ranges(items) or [_repair(typed.lstrip(",; "))[1]])
     return tuple(entry for entry in parsed if not isinstance(entry, BadEntry))
 
 
@@ -133,12 +133,12 @@ def _unmendable_address(text: str) -> str:
     bad = next((part for part in parts if isinstance(parse_address(part), BadAddress)), text)
     host = re.sub(r"^\w+://|(:\d+)?(/.*)?$", "", bad)
     if _NAME.fullmatch(host):
-        return f"{_short(host)} is a name, and host names are not resolved; {_ONE_ADDRESS}"
-    found = _about_parts(bad) or _about_groups(bad) or "it is not an IP address"
+        return f"{_shorten(host)} is a name, and host names are not resolved; {_ONE_ADDRESS}"
+    found = _octet_problem(bad) or _ipv6_group_problem(bad) or "it is not an IP address"
     return f"{found}; {_ONE_ADDRESS}"
 
 
-def _short(text: str) -> str:
+def _shorten(text: str) -> str:
     short = abbreviate(text, _SHORT_CHARS)
     return short if short.isprintable() else quote(short)
 
@@ -171,7 +171,7 @@ def _apply(slips: Sequence[Slip], text: str) -> tuple[list[Slip], str]:
     return found, "".join(text.split()) if is_valid else text
 
 
-def _several(text: str) -> list[str]:
+def _split_ranges(text: str) -> list[str]:
     """Split a line that holds several address ranges into corrected ones; else return none."""
     for separator in (r"[,;\r\n]+", r"[,;\s]+"):
         parts = [part for part in re.split(separator, text) if part.strip()]
@@ -183,30 +183,36 @@ def _several(text: str) -> list[str]:
     return []
 
 
-def _unmendable(text: str) -> str:
-    for complaint in (_about_name, _about_parts, _about_range, _about_length, _about_groups):
+def _explain_unmendable(text: str) -> str:
+    for complaint in (
+        _hostname_problem,
+        _octet_problem,
+        _range_problem,
+        _prefix_length_problem,
+        _ipv6_group_problem,
+    ):
         if found := complaint(text):
             return found
     return _USUAL
 
 
-def _about_name(text: str) -> str:
+def _hostname_problem(text: str) -> str:
     if not _NAME.fullmatch(text.partition("/")[0]):
         return ""
     return "it is a name, and a pool holds addresses; write the address itself"
 
 
-def _about_parts(text: str) -> str:
+def _octet_problem(text: str) -> str:
     for found in _DOTTED.finditer(text):
         parts = found[0].split(".")
         if len(parts) != 4:
-            return f"{_short(found[0])} has {len(parts)} parts, an IPv4 address has 4"
+            return f"{_shorten(found[0])} has {len(parts)} parts, an IPv4 address has 4"
         if too_large := [part for part in parts if len(part) > 3 or int(part) > 255]:
-            return f"{_short(found[0])} has the part {_short(too_large[0])}, the largest is 255"
+            return f"{_shorten(found[0])} has the part {_shorten(too_large[0])}, the largest is 255"
     return ""
 
 
-def _about_range(text: str) -> str:
+def _range_problem(text: str) -> str:
     ends = text.split("-")
     if len(ends) > 2:
         return 'it has more than one "-"; list each range by itself'
@@ -222,15 +228,15 @@ def _about_range(text: str) -> str:
     return ""
 
 
-def _about_length(text: str) -> str:
+def _prefix_length_problem(text: str) -> str:
     address, slash, length = text.partition("/")
     longest = 128 if ":" in address else 32
     if not slash or not _is_valid(f"{address}/{longest}"):
         return ""
-    return f"its prefix length is {_short(length) or 'missing'}, not a number from 0 to {longest}"
+    return f"its prefix length is {_shorten(length) or 'missing'}, not a number from 0 to {longest}"
 
 
-def _about_groups(text: str) -> str:
+def _ipv6_group_problem(text: str) -> str:
     address = text.partition("/")[0]
     if address.count("::") > 1:
         return 'an IPv6 address has "::" once at most'

@@ -75,16 +75,16 @@ def format_duration(nanoseconds: int) -> str:
         return "-" + format_duration(-nanoseconds)
     for unit in ("ns", "µs", "ms"):
         if 0 < nanoseconds < 1000 * _UNITS[unit]:
-            return f"{_decimal(nanoseconds, _UNITS[unit])}{unit}"
+            return f"{_format_decimal(nanoseconds, _UNITS[unit])}{unit}"
     minutes, rest = divmod(nanoseconds, _UNITS["m"])
     hours, minutes_left = divmod(minutes, 60)
-    seconds = f"{_decimal(rest, SECOND)}s"
+    seconds = f"{_format_decimal(rest, SECOND)}s"
     if hours:
         return f"{hours}h{minutes_left}m{seconds}"
     return f"{minutes}m{seconds}" if minutes else seconds
 
 
-def _decimal(value: int, unit: int) -> str:
+def _format_decimal(value: int, unit: int) -> str:
     whole, fraction = divmod(value, unit)
     if not fraction:
         return str(whole)

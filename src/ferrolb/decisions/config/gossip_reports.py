@@ -54,8 +54,8 @@ def gossip_gaps(facts: Mapping[str, NodeFacts]) -> GossipGaps:
         (node, unreached.node) for node, unreached in reports if unreached.node not in silent
     )
     running = facts.keys() - silent
-    without_api = _without_api(facts[node] for node in running) - silent
-    paths = (path for node in running - without_api for path in _filtered(facts[node]))
+    without_api = _nodes_without_api(facts[node] for node in running) - silent
+    paths = (path for node in running - without_api for path in _filtered_paths(facts[node]))
     return GossipGaps(
         blocked=tuple(blocked),
         silent=silent,
@@ -65,7 +65,7 @@ def gossip_gaps(facts: Mapping[str, NodeFacts]) -> GossipGaps:
     )
 
 
-def _without_api(reports: Iterable[NodeFacts]) -> frozenset[str]:
+def _nodes_without_api(reports: Iterable[NodeFacts]) -> frozenset[str]:
     """Read the newest report first: a speaker that it names could not take back its own."""
     found: set[str] = set()
     for own in sorted(reports, key=lambda own: (own.written, own.node), reverse=True):
@@ -74,7 +74,7 @@ def _without_api(reports: Iterable[NodeFacts]) -> frozenset[str]:
     return frozenset(found)
 
 
-def _filtered(own: NodeFacts) -> Iterator[FilteredPath]:
+def _filtered_paths(own: NodeFacts) -> Iterator[FilteredPath]:
     if own.gossip:
         yield from (FilteredPath(own.node, node, "TCP") for node in own.gossip.nodes_without_tcp)
         yield from (FilteredPath(own.node, node, "UDP") for node in own.gossip.nodes_without_udp)

@@ -130,12 +130,12 @@ def parse_pools(objects: PoolObjects, *, accepted: AcceptedPools) -> PoolConfig:
     candidates = _pool_candidates(objects, aliases)
     pools = resolve_conflicts(candidates, accepted.pools, PoolLedger)
     in_force, rule_errors = _with_rules(pools.in_force, objects, accepted)
-    invalid = _invalid(candidates, pools)
+    invalid = _invalid_pools(candidates, pools)
     malformed = {candidate.draft.name for candidate in candidates if candidate.issues}
-    withheld = tuple(islice(_withheld(candidates, pools), MAX_WITHHELD))
+    withheld = tuple(islice(_withheld_prefixes(candidates, pools), MAX_WITHHELD))
     pool_set, named_twice, outside = with_reservations(
         PoolSet(
-            pools=MappingProxyType(_resolved(in_force.values(), objects.namespaces)),
+            pools=MappingProxyType(_resolve_pools(in_force.values(), objects.namespaces)),
             invalid=invalid,
             conflicting=invalid - malformed if len(withheld) < MAX_WITHHELD else frozenset(),
             withheld=withheld,
@@ -235,14 +235,14 @@ def _candidate(kind: str, raw: Json, read: tuple[DraftT, list[Issue]]) -> Candid
     )
 
 
-def _invalid(
+def _invalid_pools(
     candidates: Sequence[Candidate[PoolDraft]], resolution: Resolution[PoolDraft]
 ) -> frozenset[PoolName]:
     pairs = zip(candidates, resolution.issues, strict=True)
     return frozenset(candidate.draft.name for candidate, issues in pairs if issues)
 
 
-def _withheld(
+def _withheld_prefixes(
     candidates: Sequence[Candidate[PoolDraft]], resolution: Resolution[PoolDraft]
 ) -> Iterator[Withheld]:
     for candidate in candidates:
@@ -268,7 +268,7 @@ def _errors(
     return tuple(error for candidate, issues in pairs for error in errors_of(candidate.ref, issues))
 
 
-def _resolved(
+def _resolve_pools(
     drafts: Iterable[PoolDraft], namespaces: Mapping[Namespace, Mapping[str, str]]
 ) -> dict[PoolName, Pool]:
     known: dict[LabelSelector, frozenset[Namespace]] = {}

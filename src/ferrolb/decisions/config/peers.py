@@ -120,8 +120,8 @@ def conflicting_peer(
         is_rival = other.endpoint == peer.endpoint and not peer.is_twin_of(other)
         if is_rival and _share_node(peer, other, known):
             text = (
-                f"peer {_shown(peer)} already exists, FRR mode doesn't support duplicate BGPPeers "
-                "selecting the same node"
+                f"peer {_format_endpoint(peer)} already exists, FRR mode doesn't support duplicate "
+                "BGPPeers selecting the same node"
             )
             path = "spec.interface" if peer.address is None else "spec.peerAddress"
             return Issue(path, text, cause=f"it is that of BGPPeer {other.name}", rival=other.name)
@@ -150,7 +150,10 @@ def contradicting_peer(
             continue
         cause = f"that is what BGPPeer {other.name} has"
         if peer.endpoint[::2] == other.endpoint[::2]:
-            text = f"peer {_shown(peer)} has another port than {other.port}, FRR has one for each"
+            text = (
+                f"peer {_format_endpoint(peer)} has another port than {other.port}, "
+                "FRR has one for each"
+            )
             return Issue("spec.peerPort", text, cause=cause)
         if peer.router_id != other.router_id:
             text = (
@@ -160,14 +163,15 @@ def contradicting_peer(
             return Issue("spec.routerID", text, cause=cause)
         if peer.vrf == other.vrf and peer.my_asn != other.my_asn:
             text = (
-                f"peer {_shown(peer)} has myAsn different from {_shown(other)}, in FRR mode peers "
+                f"peer {_format_endpoint(peer)} has myAsn different from "
+                f"{_format_endpoint(other)}, in FRR mode peers "
                 "selecting the same node must have the same myAsn within the same VRF"
             )
             return Issue("spec.myASN", text, cause=cause)
     return None
 
 
-def _shown(peer: BgpPeer) -> str:
+def _format_endpoint(peer: BgpPeer) -> str:
     return peer.endpoint[0] + (f"-{peer.vrf}" if peer.vrf else "")
 
 

@@ -129,7 +129,7 @@ def rule_path(name: str) -> str:
     return f"metadata.annotations[{name}]"
 
 
-def _excluded(text: str) -> tuple[IPNetwork, ...] | _Unreadable:
+def _read_excluded_prefixes(text: str) -> tuple[IPNetwork, ...] | _Unreadable:
     prefixes: list[IPNetwork] = []
     # a range may have spaces around its dash, and other spaces separate
     for item in re.findall(r"[^\s,;]+", "-".join(part.strip() for part in text.split("-"))):
@@ -147,20 +147,20 @@ def _excluded(text: str) -> tuple[IPNetwork, ...] | _Unreadable:
     return tuple(prefixes)
 
 
-def _seconds(text: str) -> float | _Unreadable:
+def _read_seconds(text: str) -> float | _Unreadable:
     seconds = 0.0 if read_boolean(text) is False else read_seconds(text)
     if seconds is None:
         return _Unreadable(f"{quote_short(text)} is not a time; write one such as 90s, 10m or 24h")
     return seconds
 
 
-def _limit(text: str) -> int | _Unreadable:
+def _read_limit(text: str) -> int | _Unreadable:
     if re.fullmatch(r"[0-9]{1,18}", text):
         return int(text)
     return _Unreadable(f'{quote_short(text)} is not a whole number; write one such as "5"')
 
 
-def _word(yes: str, no: str) -> Callable[[str], bool | _Unreadable]:
+def _boolean_reader(yes: str, no: str) -> Callable[[str], bool | _Unreadable]:
     def read(text: str) -> bool | _Unreadable:
         if (value := {yes: True, no: False}.get(text.lower(), read_boolean(text))) is not None:
             return value
@@ -169,7 +169,7 @@ def _word(yes: str, no: str) -> Callable[[str], bool | _Unreadable]:
     return read
 
 
-def _classes(text: str) -> frozenset[str] | _Unreadable:
+def _read_classes(text: str) -> frozenset[str] | _Unreadable:
     classes = parse_classes(text)
     remedy = f"list values of loadBalancerClass with commas, and {NO_CLASS} for no class"
     if not classes:
@@ -181,12 +181,12 @@ def _classes(text: str) -> frozenset[str] | _Unreadable:
 
 
 _READERS: Final[Mapping[PoolRule, tuple[str, Callable[[str], object]]]] = {
-    PoolRule.EXCLUDE: ("excluded", _excluded),
-    PoolRule.REUSE_AFTER: ("reuse_after_s", _seconds),
-    PoolRule.MAX_PER_NAMESPACE: ("max_per_namespace", _limit),
-    PoolRule.RETIRED: ("is_retired", _word("true", "false")),
-    PoolRule.CLASSES: ("classes", _classes),
-    PoolRule.EXTERNAL_IPS: ("takes_external_ips", _word("request", "ignore")),
-    PoolRule.ANNOUNCE_CLASSES: ("announced_classes", _classes),
+    PoolRule.EXCLUDE: ("excluded", _read_excluded_prefixes),
+    PoolRule.REUSE_AFTER: ("reuse_after_s", _read_seconds),
+    PoolRule.MAX_PER_NAMESPACE: ("max_per_namespace", _read_limit),
+    PoolRule.RETIRED: ("is_retired", _boolean_reader("true", "false")),
+    PoolRule.CLASSES: ("classes", _read_classes),
+    PoolRule.EXTERNAL_IPS: ("takes_external_ips", _boolean_reader("request", "ignore")),
+    PoolRule.ANNOUNCE_CLASSES: ("announced_classes", _read_classes),
 }
 """For each annotation that is read as a whole, its field of `PoolRules` and its parser."""

@@ -18,7 +18,7 @@ from ferrolb.decisions.config.errors import MAX_ERRORS_PER_OBJECT, Issue
 from ferrolb.decisions.config.overlap import PrefixIndex
 from ferrolb.decisions.config.reading import Reader, object_name
 from ferrolb.decisions.config.selectors import ParsedSelectors, parse_selectors
-from ferrolb.decisions.config.special import without_never_given
+from ferrolb.decisions.config.special import without_unassignable
 from ferrolb.model import (
     NO_RULES,
     AddressEntry,
@@ -120,7 +120,7 @@ def read_ip_address_pool(raw: Json) -> tuple[PoolDraft, list[Issue]]:
         lines=lines,
         bad_lines=_bad_lines(spec, lines),
     )
-    return draft, _in_pool(name, reader)
+    return draft, _issues_with_pool_name(name, reader)
 
 
 def read_address_pool(
@@ -143,7 +143,7 @@ def read_address_pool(
         lines=lines,
         bad_lines=_bad_lines(spec, lines),
     )
-    return draft, _in_pool(name, reader)
+    return draft, _issues_with_pool_name(name, reader)
 
 
 def resolve_pool(
@@ -157,7 +157,7 @@ def resolve_pool(
     """
     pool = Pool(
         name=draft.name,
-        entries=tuple(without_never_given(entry) for entry in draft.entries),
+        entries=tuple(without_unassignable(entry) for entry in draft.entries),
         auto_assign=draft.auto_assign,
         avoid_buggy_ips=draft.avoid_buggy_ips,
         allocation=_resolve_allocation(draft.allocation, matching),
@@ -191,7 +191,7 @@ def _resolve_allocation(
     )
 
 
-def _in_pool(name: PoolName, reader: Reader) -> list[Issue]:
+def _issues_with_pool_name(name: PoolName, reader: Reader) -> list[Issue]:
     return [
         replace(issue, message=f"parsing address pool {name}: {issue.message}")
         for issue in reader.issues
@@ -211,7 +211,7 @@ def _entries(
     items = reader.items(spec.get("addresses"), path)
     if not items:
         reader.report(path, "pool has no prefixes defined")
-    if (index := _first_beyond_limit(items)) is not None:
+    if (index := _first_index_beyond_limit(items)) is not None:
         text = f"pool has more than {MAX_PREFIXES_PER_POOL} prefixes"
         reader.report(f"{path}[{index}]", text, cause="that is the limit, so join or align ranges")
         return (), ()
@@ -232,7 +232,7 @@ def _entries(
     return tuple(found), tuple(found.values())
 
 
-def _first_beyond_limit(items: JsonArray) -> int | None:
+def _first_index_beyond_limit(items: JsonArray) -> int | None:
     """Return the index of the entry with which a pool has too many prefixes, if there is one."""
     if len(items) > MAX_PREFIXES_PER_POOL:
         return MAX_PREFIXES_PER_POOL
@@ -252,7 +252,7 @@ def _bad_lines(spec: JsonObject, good: tuple[int, ...]) -> tuple[str, ...]:
     bad = [
         line for index, line in enumerate(items) if index not in parsed and isinstance(line, str)
     ]
-    return () if _first_beyond_limit(items) else tuple(bad[:MAX_ERRORS_PER_OBJECT])
+    return () if _first_index_beyond_limit(items) else tuple(bad[:MAX_ERRORS_PER_OBJECT])
 
 
 def _allocation(raw: Json, name: PoolName, reader: Reader) -> AllocationDraft | None:

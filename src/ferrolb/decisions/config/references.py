@@ -64,14 +64,14 @@ class LabelIndex(Generic[_Name]):
             [
                 name
                 for value in requirement.values
-                for name in self._by_value(requirement.key).get(value, ())
+                for name in self._names_by_label_value(requirement.key).get(value, ())
             ]
             for requirement in selector.requirements
             if requirement.operator is Operator.IN
         )
         return min(narrowed, key=len, default=self.names)
 
-    def _by_value(self, key: str) -> Mapping[str, Sequence[_Name]]:
+    def _names_by_label_value(self, key: str) -> Mapping[str, Sequence[_Name]]:
         if key not in self._by_key:
             found = self._by_key[key] = {}
             for name, own in self._labels.items():

@@ -12,7 +12,7 @@ from ferrolb.decisions.config.special import (
     HARDLY_SERVING,
     NEVER_GIVEN,
     blocks_in,
-    without_never_given,
+    without_unassignable,
 )
 from ferrolb.model import BadAddress, Json, is_buggy, object_at, parse_address, quote
 
@@ -81,9 +81,13 @@ def pool_remarks(draft: PoolDraft) -> list[Issue]:
     found: list[Issue] = []
     gives_any = False
     for line, entry in zip(draft.lines, draft.entries, strict=True):
-        given = without_never_given(entry)
-        gives_any = gives_any or any(_gives(prefix, draft) for prefix in given.prefixes)
-        texts = [*_meaning(entry), *_never_given(entry, given), *_hardly_serving(given)]
+        given = without_unassignable(entry)
+        gives_any = gives_any or any(_is_assignable(prefix, draft) for prefix in given.prefixes)
+        texts = [
+            *_meaning(entry),
+            *_unassignable_remarks(entry, given),
+            *_reachability_remarks(given),
+        ]
         found += [Issue(f"spec.addresses[{line}]", text) for text in texts]
     if draft.entries and not gives_any:
         text = f"pool {quote(draft.name)} is empty: none of its addresses is ever given"
@@ -91,7 +95,7 @@ def pool_remarks(draft: PoolDraft) -> list[Issue]:
     return found
 
 
-def _gives(prefix: IPNetwork, draft: PoolDraft) -> bool:
+def _is_assignable(prefix: IPNetwork, draft: PoolDraft) -> bool:
     is_one = prefix.prefixlen == prefix.max_prefixlen
     return not (draft.avoid_buggy_ips and is_one and is_buggy(prefix.network_address))
 
@@ -113,7 +117,7 @@ def _meaning(entry: AddressEntry) -> list[str]:
     ]
 
 
-def _never_given(entry: AddressEntry, given: AddressEntry) -> list[str]:
+def _unassignable_remarks(entry: AddressEntry, given: AddressEntry) -> list[str]:
     if given is entry:
         return []
     kinds = ", ".join(f"{block.kind} ({block.prefix})" for block in blocks_in(entry, NEVER_GIVEN))
@@ -122,7 +126,7 @@ def _never_given(entry: AddressEntry, given: AddressEntry) -> list[str]:
     return [f"{quote(entry.text)}: {text}; {others}"]
 
 
-def _hardly_serving(given: AddressEntry) -> list[str]:
+def _reachability_remarks(given: AddressEntry) -> list[str]:
     return [
         f"{quote(given.text)}: {block.kind} addresses ({block.prefix}) are given, but many clients "
         f"will not reach them: {block.why}"

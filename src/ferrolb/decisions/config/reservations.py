@@ -50,7 +50,7 @@ def read_reservations(
             errors.append(f"line {number}: {error}")
     if bad_lines:
         valid = [line for line in last if not line.is_unreadable]
-        meant = list(_meant_by(bad_lines, valid))
+        meant = list(_guess_reservations(bad_lines, valid))
         is_garbage = not found and all(
             line.service.namespace == UNKNOWN_NAMESPACE for line in meant
         )
@@ -100,7 +100,9 @@ def _add_line(line: str, found: dict[ServiceKey, Reservation]) -> str:
     return ""
 
 
-def _meant_by(bad_lines: Iterable[str], last: Sequence[Reservation]) -> Iterator[Reservation]:
+def _guess_reservations(
+    bad_lines: Iterable[str], last: Sequence[Reservation]
+) -> Iterator[Reservation]:
     """Yield what stands in for bad lines, by the names and addresses that are legible in them."""
     by_service = {line.service: line for line in last}
     by_address = {ip: line for line in last for ip in line.ips}

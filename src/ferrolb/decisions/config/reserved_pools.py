@@ -41,17 +41,19 @@ def with_reservations(
         lines = (read_pool_rules(raw)[0] if pool is None else pool.rules).reservations
         unreadable.update((line.service, name) for line in lines if line.is_unreadable)
         if pool is None:
-            awaited.update((line.service, Reserved(name, line.ips)) for line in _readable(lines))
+            awaited.update(
+                (line.service, Reserved(name, line.ips)) for line in _readable_lines(lines)
+            )
         elif lines:
             lines, outside = locate_reservations(pool)
             by_name[name] = replace(pool, reservations=lines)
             twice = []
-            for line in _readable(lines):
+            for line in _readable_lines(lines):
                 first = reserved.setdefault(line.service, Reserved(name, line.ips))
                 if first.pool != name:
-                    twice.append(_named_twice(line.service, first.pool))
+                    twice.append(_duplicate_service_issue(line.service, first.pool))
             errors += errors_of(ref, twice)
-            remarks += remarks_of(ref, [*map(_outside, _readable(outside))])
+            remarks += remarks_of(ref, [*map(_outside_pool_issue, _readable_lines(outside))])
     applied = replace(
         pools,
         pools=MappingProxyType(by_name),
@@ -61,7 +63,7 @@ def with_reservations(
     return applied, errors, remarks
 
 
-def _readable(lines: Sequence[Reservation]) -> list[Reservation]:
+def _readable_lines(lines: Sequence[Reservation]) -> list[Reservation]:
     return [line for line in lines if not line.is_unreadable]
 
 
@@ -70,7 +72,7 @@ def _age(raw: Json) -> tuple[bool, str, tuple[str, str]]:
     return not created, created, object_name(raw)
 
 
-def _named_twice(service: ServiceKey, other: PoolName) -> Issue:
+def _duplicate_service_issue(service: ServiceKey, other: PoolName) -> Issue:
     return Issue(
         rule_path(PoolRule.RESERVE),
         f"annotation {PoolRule.RESERVE} names {quote(service)}, and so does pool {quote(other)}",
@@ -78,7 +80,7 @@ def _named_twice(service: ServiceKey, other: PoolName) -> Issue:
     )
 
 
-def _outside(line: Reservation) -> Issue:
+def _outside_pool_issue(line: Reservation) -> Issue:
     return Issue(
         rule_path(PoolRule.RESERVE),
         f"annotation {PoolRule.RESERVE} has no effect for {quote_some(line.ips)} of "

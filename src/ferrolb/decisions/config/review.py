@@ -125,14 +125,14 @@ class _Reviewer:
 
         Call it only once, as they accumulate in this object.
         """
-        for raw in _oldest_first(self._objects.l2_advertisements):
+        for raw in _sort_oldest_first(self._objects.l2_advertisements):
             draft, issues = read_l2_advertisement(raw)
             remarks = self._pool_remarks(draft) + self._node_remarks(draft)
             remarks += impossible_interfaces(draft.interfaces)
             remarks += read_failback(raw)[1] + read_placement(raw)[2]
             remarks += read_reply_via(raw)[1] + read_answer_ping(raw)[1]
             self._add(L2_ADVERTISEMENT_KIND, raw, errors=issues, remarks=remarks)
-        for raw in _oldest_first(self._profiles or ()):
+        for raw in _sort_oldest_first(self._profiles or ()):
             self._add(BFD_PROFILE_KIND, raw, errors=read_bfd_profile(raw)[1], remarks=[])
         self._review_peers()
         reaches = {entry.advertisement.name: entry for entry in self._review_bgp(pools)}
@@ -175,7 +175,7 @@ class _Reviewer:
         # each node has one session per address, port and VRF
         sessions: dict[tuple[str, int, str], dict[NodeName, BgpPeer]] = {}
         running = set(self._accepted.peers.values())
-        read = [(raw, *read_peer(raw)) for raw in _oldest_first(self._objects.peers)]
+        read = [(raw, *read_peer(raw)) for raw in _sort_oldest_first(self._objects.peers)]
         for raw, peer, wrong in sorted(read, key=lambda one: one[1] not in running):
             issues = list(wrong)
             nodes = self._nodes.names if issues else self._nodes.select(peer.node_selectors)
@@ -207,7 +207,7 @@ class _Reviewer:
                 error.path, error.message, transient=True, cause=error.cause, rival=error.rival
             )
             conflicts.setdefault(error.object.name, []).append(issue)
-        for raw in _oldest_first(objects.bgp_advertisements):
+        for raw in _sort_oldest_first(objects.bgp_advertisements):
             advertisement, issues = read_bgp_advertisement(raw, pools.communities)
             nodes = self._nodes.select(advertisement.node_selectors)
             if issues := issues or conflicts.get(advertisement.name, []):
@@ -269,5 +269,5 @@ def _names(raws: Sequence[Json]) -> frozenset[str]:
     return frozenset(object_name(raw)[1] for raw in raws)
 
 
-def _oldest_first(raws: Sequence[Json]) -> list[Json]:
+def _sort_oldest_first(raws: Sequence[Json]) -> list[Json]:
     return sorted(raws, key=lambda raw: (creation_time(raw), object_name(raw)))

@@ -48,7 +48,10 @@ def routes_in_force(
 ) -> RoutesInForce:
     """Resolve the BGPAdvertisements; `twins` is that of `PeersInForce`."""
     aliases = dict(objects.communities)
-    before = {ref: _refreshed(version, aliases) for ref, version in accepted.advertisements.items()}
+    before = {
+        ref: _with_current_aliases(version, aliases)
+        for ref, version in accepted.advertisements.items()
+    }
     candidates: list[Candidate[BgpAdvertisement]] = []
     issues: dict[ObjectRef, list[Issue]] = {}
     written: dict[ObjectRef, BgpAdvertisement] = {}
@@ -118,7 +121,9 @@ def _with_renamed_peers(
     return version
 
 
-def _refreshed(version: BgpAdvertisement, aliases: Mapping[str, Community]) -> BgpAdvertisement:
+def _with_current_aliases(
+    version: BgpAdvertisement, aliases: Mapping[str, Community]
+) -> BgpAdvertisement:
     """Return a last valid version with today's values of its aliases, and without exceptions."""
     values = {text: aliases.get(text, value) for text, value in version.community_names}
     return replace(

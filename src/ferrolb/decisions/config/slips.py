@@ -96,14 +96,14 @@ def _prefix_length(text: str) -> str:
     return f"{found[1]}/{length}" if length else text
 
 
-def _no_leading_zeros(text: str) -> str:
+def _strip_leading_zeros(text: str) -> str:
     def shorten(found: re.Match[str]) -> str:
         return ".".join(part.lstrip("0") or "0" for part in found[0].split("."))
 
     return re.sub(r"(?<!\d)\d+(?:\.\d+)+", shorten, text, flags=re.ASCII)
 
 
-def _four_parts(text: str) -> str:
+def _pad_to_four_octets(text: str) -> str:
     """Write `10.1/16` as `10.1.0.0/16`, as long as the prefix covers no part that is missing."""
     found = re.fullmatch(r"(\d+(?:\.\d+){0,2})\.?/(\d{1,2})", text, re.ASCII)
     if found is None:
@@ -114,7 +114,7 @@ def _four_parts(text: str) -> str:
     return ".".join([*parts, *["0"] * (4 - len(parts))]) + f"/{found[2]}"
 
 
-def _prefix_of_any(text: str) -> str:
+def _wildcard_to_prefix(text: str) -> str:
     """Write `192.168.1.x` as `192.168.1.0/24`."""
     found = re.fullmatch(r"(\d+(?:\.\d+){0,2})((?:\.[xX*])+)(?:/\d+)?", text, re.ASCII)
     if found is None:
@@ -132,7 +132,7 @@ def _digits(text: str) -> str:
     return text.translate(_LETTERS)
 
 
-def _whole_end(text: str) -> str:
+def _complete_range_end(text: str) -> str:
     """Write `192.168.1.10-20` as `192.168.1.10-192.168.1.20`."""
     start, _, end = (part.strip() for part in text.partition("-"))
     if re.fullmatch(_IPV4, start, re.ASCII) and re.fullmatch(r"\.?\d+(\.\d+){0,2}", end, re.ASCII):
@@ -153,14 +153,14 @@ def reversed_span(text: str) -> int:
     return max(int(start) - int(end), 0)
 
 
-def _in_order(text: str) -> str:
+def _swap_reversed_ends(text: str) -> str:
     start, _, end = (part.strip() for part in text.partition("-"))
     may_lack_digit = len(end) < len(start)
     is_swapped = 0 < reversed_span(text) < _MAX_SWAPPED and not may_lack_digit
     return f"{end}-{start}" if is_swapped else text
 
 
-def _one_address(text: str) -> str:
+def _add_host_prefix_length(text: str) -> str:
     if "-" in text or "/" in text:
         return text
     return f"{text}/{128 if ':' in text else 32}"
@@ -187,12 +187,12 @@ SLIPS: Final = (
     Slip("white space at the start", str.lstrip),
     Slip("white space at the end", str.rstrip),
     Slip("white space inside", _replace(r"\s+")),
-    Slip("a placeholder for any number", _prefix_of_any),
-    Slip("leading zeros", _no_leading_zeros),
-    Slip("an address of fewer than four parts", _four_parts),
+    Slip("a placeholder for any number", _wildcard_to_prefix),
+    Slip("leading zeros", _strip_leading_zeros),
+    Slip("an address of fewer than four parts", _pad_to_four_octets),
     Slip("a prefix length in a range", _replace(r"/\d+(?=\s*-)|(-[^-/]+)/\d+\s*$", r"\1")),
-    Slip("a range with a shortened end", _whole_end),
-    Slip("a range that ends before it starts", _in_order),
-    Slip("no prefix length", _one_address),
+    Slip("a range with a shortened end", _complete_range_end),
+    Slip("a range that ends before it starts", _swap_reversed_ends),
+    Slip("no prefix length", _add_host_prefix_length),
 )
 """The known typing mistakes. Order matters: some show only once earlier ones are corrected."""

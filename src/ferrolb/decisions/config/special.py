@@ -58,11 +58,13 @@ def blocks_in(entry: AddressEntry, blocks: tuple[SpecialBlock, ...]) -> tuple[Sp
     )
 
 
-def without_never_given(entry: AddressEntry) -> AddressEntry:
+def without_unassignable(entry: AddressEntry) -> AddressEntry:
     """Return a pool's address range without unassignable blocks such as loopback; may be empty."""
     prefixes = entry.prefixes
     for block in blocks_in(entry, NEVER_GIVEN):
-        prefixes = tuple(rest for prefix in prefixes for rest in _without(prefix, block.prefix))
+        prefixes = tuple(
+            rest for prefix in prefixes for rest in _subtract_block(prefix, block.prefix)
+        )
     return entry if prefixes is entry.prefixes else replace(entry, prefixes=prefixes)
 
 
@@ -75,7 +77,7 @@ def never_given_in(entry: AddressEntry) -> Iterator[tuple[IPNetwork, str]]:
                 yield max(prefix, block.prefix, key=lambda prefix: prefix.prefixlen), block.kind
 
 
-def _without(prefix: IPNetwork, block: IPNetwork) -> list[IPNetwork]:
+def _subtract_block(prefix: IPNetwork, block: IPNetwork) -> list[IPNetwork]:
     """Return the sorted prefixes that remain when `block` is subtracted from `prefix`."""
     if isinstance(prefix, IPv4Network) and isinstance(block, IPv4Network):
         if prefix.subnet_of(block):

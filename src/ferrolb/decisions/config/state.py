@@ -123,7 +123,7 @@ def _configuration_condition(condition_type: str, errors: Sequence[ConfigError])
         type=condition_type,
         is_true=False,
         reason=ConditionReason.CONFIGURATION_ERROR,
-        message=_fitting(_PREFIX + first.message, []),
+        message=_join_within_limit(_PREFIX + first.message, []),
     )
 
 
@@ -137,12 +137,12 @@ def field_condition(errors: Sequence[ConfigError]) -> Condition:
     """Return the `fieldsValid` condition, with a line per error: object, field and message."""
     if not errors:
         return Condition(type=FIELD_CONDITION, is_true=True, reason=ConditionReason.RECONCILED)
-    lines = [_located(error) for error in errors]
+    lines = [_format_with_location(error) for error in errors]
     return Condition(
         type=FIELD_CONDITION,
         is_true=False,
         reason=ConditionReason.FIELD_ERRORS,
-        message=_fitting(lines[0], lines[1:]),
+        message=_join_within_limit(lines[0], lines[1:]),
     )
 
 
@@ -153,12 +153,12 @@ def remark_condition(remarks: Sequence[ConfigRemark]) -> Condition:
     """
     if not remarks:
         return Condition(type=REMARK_CONDITION, is_true=True, reason=ConditionReason.RECONCILED)
-    lines = [_located(remark) for remark in remarks]
+    lines = [_format_with_location(remark) for remark in remarks]
     return Condition(
         type=REMARK_CONDITION,
         is_true=False,
         reason=ConditionReason.REMARKS,
-        message=_fitting(lines[0], lines[1:]),
+        message=_join_within_limit(lines[0], lines[1:]),
     )
 
 
@@ -183,7 +183,7 @@ def listing_condition(condition_type: str, reason: str, lines: Sequence[str]) ->
         type=condition_type,
         is_true=False,
         reason=reason,
-        message=_fitting(lines[0], list(lines[1:])),
+        message=_join_within_limit(lines[0], list(lines[1:])),
     )
 
 
@@ -238,12 +238,12 @@ def reported_errors(state: Json, ref: ObjectRef) -> list[ConfigError]:
     return [ConfigError(object=ref, path=path.strip(), message=text) for path, _, text in lines]
 
 
-def _located(finding: ConfigError | ConfigRemark) -> str:
+def _format_with_location(finding: ConfigError | ConfigRemark) -> str:
     text = finding.text if isinstance(finding, ConfigError) else finding.message
     return f"{finding.object} {finding.path}".rstrip() + ": " + "; ".join(text.splitlines())
 
 
-def _fitting(first: str, others: list[str]) -> str:
+def _join_within_limit(first: str, others: list[str]) -> str:
     """Join as many lines as fit into a condition, then say how many were left out."""
     lines = [first[:MAX_CONDITION_CHARS]]
     # room for the last line that says how many were left out

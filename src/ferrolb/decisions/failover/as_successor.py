@@ -100,13 +100,13 @@ def as_successor(
         interfaces = ctx.own_interfaces.admitted(rule, *announcement.addresses)
         announcement.listens_on = tuple(interface.name for interface in interfaces)
     if _is_overdue(ctx, ev, election, verdict):
-        verdict = _overruled(verdict, election)
+        verdict = _overrule_owner(verdict, election)
 
     if verdict.is_working:
-        state = _beside_working_owner(ctx, ev, record, election)
+        state = _follow_working_owner(ctx, ev, record, election)
         succession = None
     else:
-        state, succession = _beside_failing_owner(ctx, ev, record, election, verdict)
+        state, succession = _follow_failing_owner(ctx, ev, record, election, verdict)
 
     if isinstance(state, Owning | Provisional):
         decision = announce(ctx, ev, succession or election, state)
@@ -121,7 +121,7 @@ def as_successor(
     return _with_owner_first(election, owner).withhold(ctx.node)
 
 
-def _overruled(verdict: Assessment, election: Judgement) -> Assessment:
+def _overrule_owner(verdict: Assessment, election: Judgement) -> Assessment:
     """Return the verdict on an owner that loses the address without its consent."""
     cause = verdict.reason or f"{verdict.node} does not consent"
     return replace(
@@ -182,7 +182,7 @@ def _is_overdue(ctx: Context, ev: Evaluation, election: Judgement, verdict: Asse
     return False
 
 
-def _beside_working_owner(
+def _follow_working_owner(
     ctx: Context, ev: Evaluation, record: Record, election: Judgement
 ) -> State:
     """Ask for an address that the owner cannot keep, does not know, or should give back."""
@@ -229,7 +229,7 @@ def _ask(ctx: Context, ev: Evaluation, record: Record) -> Asking | Owning:
     return state
 
 
-def _beside_failing_owner(
+def _follow_failing_owner(
     ctx: Context, ev: Evaluation, record: Record, election: Judgement, verdict: Assessment
 ) -> _Step:
     """Watch an owner whose speaker is absent or whose kernel is in doubt, and be ready for it."""

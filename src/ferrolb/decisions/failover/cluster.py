@@ -98,7 +98,7 @@ class Cluster:
             ev.service, ev.endpoints, view, now=ev.now, owner=owner, group=ev.election_group
         )
         without_api = self._speakers.without_api - {owner}
-        return _demoted(election, without_api) if without_api else election
+        return _demote_nodes(election, without_api) if without_api else election
 
     def _view_for(
         self,
@@ -197,7 +197,7 @@ class Cluster:
         return node is not None and node in self._facts and self._facts[node].is_returning
 
 
-def _demoted(election: Judgement, nodes: frozenset[NodeName]) -> Judgement:
+def _demote_nodes(election: Judgement, nodes: frozenset[NodeName]) -> Judgement:
     """Put these nodes behind the others that are fit."""
     ranking = election.verdict
     placing = election.verdict.placing

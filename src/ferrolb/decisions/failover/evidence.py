@@ -139,7 +139,9 @@ class Evidence:
         if node in speakers.running:
             if kernel is Health.ANSWERING:
                 return Assessment(node=node)
-            return Assessment(node=node, kernel=kernel, health=kernel, reason=_unreached(node))
+            return Assessment(
+                node=node, kernel=kernel, health=kernel, reason=_unreachable_reason(node)
+            )
         grace_end = speakers.grace_end(node, now=now)
         cause = speakers.why_no_grace(node)
         if node in self._facts and self._facts[node].is_shutting_down:
@@ -150,7 +152,7 @@ class Evidence:
         absence = "is not heard" if presence is Presence.UNHEARD else "has ended"
         reason = f"the speaker of {node} {absence}"
         if kernel is not Health.ANSWERING:
-            reason = _unreached(node)
+            reason = _unreachable_reason(node)
         elif health is not Health.ANSWERING:
             reason += ", and its node does not answer on the address's segment"
         elif now >= grace_end:
@@ -179,5 +181,5 @@ class Evidence:
         return Presence.ENDED if self._speakers.has_ended(node) else Presence.UNHEARD
 
 
-def _unreached(node: NodeName) -> str:
+def _unreachable_reason(node: NodeName) -> str:
     return f"no speaker reaches {node} by ICMP echo or at the gossip's port"

@@ -69,7 +69,7 @@ class Groups:
         self._having: dict[IPAddress, dict[ServiceKey, Announcement]] = {}
         self._groups: dict[IPAddress, AddressGroup] = {}
         # what a group's new address still had from its former Service; it must not move the group
-        self._void: dict[IPAddress, Record] = {}
+        self._stale_records: dict[IPAddress, Record] = {}
 
     def having(self, ip: IPAddress) -> list[Announcement]:
         """Return the announcement of each Service that has this address."""
@@ -103,7 +103,7 @@ class Groups:
         touched = [*announcement.addresses, *addresses]
         if self._is_per_address and any(ip in self._groups for ip in addresses):
             released = filter(self._replica.is_released, addresses)
-            self._void |= {ip: self._replica.records[ip] for ip in released}
+            self._stale_records |= {ip: self._replica.records[ip] for ip in released}
         self._index(announcement, ())
         # An address that passes between the parts of one Service does not join them.
         service = service_key(announcement.key)
@@ -118,13 +118,13 @@ class Groups:
 
     def on_record(self, ip: IPAddress, *, now: float) -> None:
         """Follow a new record of an address, unless it splits the group."""
-        self._void.pop(ip, None)
+        self._stale_records.pop(ip, None)
         group = self._groups.get(ip)
         if group is None:
             return
         group.is_aligned = False
         record = self._replica.records[ip]
-        if self._splits(group, record):
+        if self._splits_group(group, record):
             group.split_since = min(group.split_since, now)
         elif group.record is None or record != group.record.copy_for(ip):
             self.follow_best(group)
@@ -134,7 +134,7 @@ class Groups:
     def follow_best(self, group: AddressGroup) -> None:
         """Let the record with precedence decide for all addresses of a group."""
         before = group.record
-        group.record = self._best(group.addresses)
+        group.record = self._best_record(group.addresses)
         group.split_since = inf
         group.is_aligned = False
         if group.record != before:
@@ -145,7 +145,7 @@ class Groups:
         """Yield the records of those addresses that have one."""
         return filter(None, map(self._replica.records.get, addresses))
 
-    def _splits(self, group: AddressGroup, record: Record) -> bool:
+    def _splits_group(self, group: AddressGroup, record: Record) -> bool:
         """Return whether a record moves its address away from the rest of the group."""
         if group.record is None or group.record.node == record.node:
             return False
@@ -157,13 +157,13 @@ class Groups:
         record = group.record
         if record is None or group.split_since == inf:
             return set()
-        own = self._records_of(group.addresses - self._void.keys())
+        own = self._records_of(group.addresses - self._stale_records.keys())
         return {each.ip for each in own if each.node != record.node and each.term > record.term}
 
     def is_incomplete(self, group: AddressGroup) -> bool:
         """Return whether the owner of a group has yet to take one of its addresses."""
         records = self._replica.records
-        return any(ip not in records or ip in self._void for ip in group.addresses)
+        return any(ip not in records or ip in self._stale_records for ip in group.addresses)
 
     def merge(self, record: Record, *, now: float) -> None:
         """Follow a record that this speaker has inferred, without sending it to others."""
@@ -196,7 +196,7 @@ class Groups:
         record = group.record
         if record is None or group.is_aligned:
             return
-        if any(ip in self._void for ip in group.addresses):
+        if any(ip in self._stale_records for ip in group.addresses):
             self.write(group, record.node, record.withheld, is_pinned=record.is_pinned, now=now)
         else:
             self.copy(record, group, now=now)
@@ -208,10 +208,10 @@ class Groups:
                 self.on_record(ip, now=now)
         group.is_aligned = True
 
-    def _best(self, addresses: Iterable[IPAddress]) -> Record | None:
-        """Return the record with precedence. A void one counts only if there is no other."""
+    def _best_record(self, addresses: Iterable[IPAddress]) -> Record | None:
+        """Return the record with precedence. A stale one counts only if there is no other."""
         known = list(self._records_of(addresses))
-        valid = [record for record in known if record.ip not in self._void]
+        valid = [record for record in known if record.ip not in self._stale_records]
         distinct = dict.fromkeys(valid or known)
         return min(distinct, key=self._replica.precedence, default=None)
 
@@ -231,43 +231,46 @@ class Groups:
     def _regroup(self, touched: Collection[IPAddress], now: float) -> None:
         """Dissolve the groups of these addresses, and form them anew."""
         dissolved = dict.fromkeys(filter(None, map(self._groups.get, touched)))
-        former = {ip: self._groups.pop(ip) for group in dissolved for ip in group.addresses}
-        before = {each: group for group in dissolved for each in group.announcements}
-        for start in (*former, *touched):
+        old_group_by_ip = {
+            ip: self._groups.pop(ip) for group in dissolved for ip in group.addresses
+        }
+        old_group_by_service = {each: group for group in dissolved for each in group.announcements}
+        for start in (*old_group_by_ip, *touched):
             if start in self._groups:
                 continue
-            group = self._connected_to(start)
+            group = self._build_group(start)
             if group is None:
                 continue
             for ip in group.addresses:
                 self._groups[ip] = group
-                if ip in self._void:
+                if ip in self._stale_records:
                     self._replica.use(ip)
-                elif ip not in former:
+                elif ip not in old_group_by_ip:
                     self._replica.revive(ip, now=now)
             for each in group.announcements:
-                if each in before and _essence(before[each]) != _essence(group):
+                old = old_group_by_service.get(each)
+                if old is not None and _election_inputs(old) != _election_inputs(group):
                     self._changed(each)
-        self._let_go(former, now)
+        self._release_unused(old_group_by_ip, now)
 
-    def _let_go(self, addresses: Iterable[IPAddress], now: float) -> None:
+    def _release_unused(self, addresses: Iterable[IPAddress], now: float) -> None:
         """Release the records and the places in the plan that no group needs any more."""
         for ip in addresses:
             if ip not in self._groups:
-                self._void.pop(ip, None)
+                self._stale_records.pop(ip, None)
                 self._replica.release(ip, now=now)
             if ip not in self._groups or self._groups[ip].ip != ip:
                 self._plan.discard(ip, now=now)
 
-    def _connected_to(self, start: IPAddress) -> AddressGroup | None:
+    def _build_group(self, start: IPAddress) -> AddressGroup | None:
         """Return the group of all addresses that Services link to `start`; None if it is unused."""
         found = {start: None}
         waiting = [start]
         announcements: dict[Announcement, None] = {}
         while waiting:
-            for announcement in self._linked_by(waiting.pop()):
+            for announcement in self._announcements_linking(waiting.pop()):
                 announcements[announcement] = None
-                new = [ip for ip in self._links(announcement) if ip not in found]
+                new = [ip for ip in self._linked_addresses(announcement) if ip not in found]
                 found |= dict.fromkeys(new)
                 waiting += new
         if not announcements:
@@ -276,16 +279,16 @@ class Groups:
         del found[first]
         addresses = (first, *found)
         checksum = zlib.crc32(b"".join(sorted(ip.packed for ip in addresses)))
-        return AddressGroup(addresses, [*announcements], checksum, self._best(addresses))
+        return AddressGroup(addresses, [*announcements], checksum, self._best_record(addresses))
 
-    def _linked_by(self, ip: IPAddress) -> Iterator[Announcement]:
-        return (each for each in self.having(ip) if ip in self._links(each))
+    def _announcements_linking(self, ip: IPAddress) -> Iterator[Announcement]:
+        return (each for each in self.having(ip) if ip in self._linked_addresses(each))
 
-    def _links(self, announcement: Announcement) -> tuple[IPAddress, ...]:
+    def _linked_addresses(self, announcement: Announcement) -> tuple[IPAddress, ...]:
         """Return the addresses that a Service ties to one node."""
         return announcement.addresses if self._is_per_address else announcement.addresses[:1]
 
 
-def _essence(group: AddressGroup) -> object:
+def _election_inputs(group: AddressGroup) -> object:
     """Return what a Service's evaluation reads of its group; two addresses are two families."""
     return group.ip, group.record, len(group.addresses) > 1

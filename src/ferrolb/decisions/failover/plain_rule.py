@@ -49,7 +49,7 @@ def by_plain_rule(ctx: Context, ev: Evaluation) -> Announce | Withhold:
         can_wait = not (announcement.answering or arriving.issuperset(election.verdict.order))
         if ctx.node in arriving and can_wait:  # the former node answers until it hears this one
             return stand_by(ctx, ev, election)
-        return _as_elected(ctx, ev, election, is_outbid=is_outbid)
+        return _decide_as_elected(ctx, ev, election, is_outbid=is_outbid)
     request = consent(ctx, ev)
     announcement.may_be_announced |= election.verdict.leader is not None
     since = state.since if isinstance(state, Leaving) else ev.now
@@ -58,7 +58,7 @@ def by_plain_rule(ctx: Context, ev: Evaluation) -> Announce | Withhold:
     return leave(ctx, ev, election, request)
 
 
-def _as_elected(
+def _decide_as_elected(
     ctx: Context, ev: Evaluation, election: Judgement, *, is_outbid: bool
 ) -> Announce | Withhold:
     """Announce, and keep the ownership record current for when all speakers use records again.

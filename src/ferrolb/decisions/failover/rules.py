@@ -63,13 +63,13 @@ def by_record(ctx: Context, ev: Evaluation) -> Announce | Withhold:
             consent(ctx, ev)
         return stand_by(ctx, ev, election)
     if record is None:
-        return _without_owner(ctx, ev, election)
+        return _decide_without_owner(ctx, ev, election)
     ev.dependencies.append(Owner(record.node))
     if record.node != ctx.node or announcement.answering is None:
         _follow_withheld(ctx, ev, record)
     if record.node == ctx.node:
-        decision = _as_owner(ctx, ev, record, election)
-        return _without_moved(ctx, ev, election, decision)
+        decision = _decide_as_owner(ctx, ev, record, election)
+        return _drop_moved_addresses(ctx, ev, election, decision)
     if not is_waiting(announcement.state):
         announcement.enter(Standby())
         ctx.groups.align(ev.group, now=ev.now)  # if groups were joined, this is the handover
@@ -88,7 +88,7 @@ def _follow_withheld(ctx: Context, ev: Evaluation, record: Record) -> None:
     announcement.unchecked = new | withheld
 
 
-def _without_moved(
+def _drop_moved_addresses(
     ctx: Context, ev: Evaluation, election: Judgement, decision: Announce | Withhold
 ) -> Announce | Withhold:
     """Answer for no address that another node has taken out of the group."""
@@ -103,7 +103,7 @@ def _without_moved(
     return replace(decision, addresses=kept)
 
 
-def _without_owner(ctx: Context, ev: Evaluation, election: Judgement) -> Announce | Withhold:
+def _decide_without_owner(ctx: Context, ev: Evaluation, election: Judgement) -> Announce | Withhold:
     """Take an address that has no record, when it is this node's turn."""
     first = plan_move(ctx, ev, election, keeper=None)
     # A starting speaker need not see the other Services first, if they cannot change this result.
@@ -122,7 +122,7 @@ def _without_owner(ctx: Context, ev: Evaluation, election: Judgement) -> Announc
     return decision
 
 
-def _as_owner(
+def _decide_as_owner(
     ctx: Context, ev: Evaluation, record: Record, election: Judgement
 ) -> Announce | Withhold:
     """Find the next state of an address whose record names this node."""
@@ -131,7 +131,9 @@ def _as_owner(
     can_keep = is_able(ctx.node, ranking)
     better = plan_move(ctx, ev, election, keeper=ctx.node if can_keep else None)
 
-    request = consent(ctx, ev, lambda asked: not can_keep or _agrees(ctx, ev, asked, better))
+    request = consent(
+        ctx, ev, lambda asked: not can_keep or _agrees_to_handover(ctx, ev, asked, better)
+    )
     if ctx.node not in ranking.order:
         _give_away(ctx, ev, record, line_of(better, ranking.order[:SUCCESSORS]))
         return leave(ctx, ev, election, request)
@@ -159,7 +161,7 @@ def _as_owner(
     )
 
 
-def _agrees(
+def _agrees_to_handover(
     ctx: Context, ev: Evaluation, request: HandoverRequest, better: NodeName | None
 ) -> bool:
     """Return whether to hand over an address that this node could keep.

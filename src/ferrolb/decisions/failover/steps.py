@@ -160,7 +160,7 @@ def announce(
 def take(ctx: Context, ev: Evaluation, election: Judgement, *, skips: int = 0) -> None:
     """Record this node as the owner of the group, unless the record is up to date."""
     record = ev.group.record
-    withheld = _withheld(ctx, ev)
+    withheld = _withheld_addresses(ctx, ev)
     is_pinned = _should_pin(ctx, ev, election)
     is_current = (
         record is not None
@@ -173,7 +173,7 @@ def take(ctx: Context, ev: Evaluation, election: Judgement, *, skips: int = 0) -
     ctx.groups.align(ev.group, now=ev.now)
 
 
-def _withheld(ctx: Context, ev: Evaluation) -> list[IPAddress]:
+def _withheld_addresses(ctx: Context, ev: Evaluation) -> list[IPAddress]:
     """Return the group's addresses that are not known to be free, this Service's first."""
     group = ev.group
     own = ev.announcement.addresses

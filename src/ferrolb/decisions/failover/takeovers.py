@@ -179,7 +179,7 @@ class Takeovers:
             if ev.now < checks.since + FRESH_S:
                 vetoes = [veto for veto in vetoes if veto not in checks.silent]
             return self._objection(ev, vetoes, since=checks.witnessed_at) or Finding.FREE
-        if ev.wait_until(_without_witness_at(checks)):
+        if ev.wait_until(_witness_deadline(checks)):
             return self._objection(ev, vetoes, since=checks.since) or Finding.FREE_WITHOUT_WITNESS
         return Finding.NO_WITNESS
 
@@ -256,7 +256,7 @@ class Takeovers:
         checks.was_cut_off = False
 
 
-def _without_witness_at(checks: _Checks) -> float:
+def _witness_deadline(checks: _Checks) -> float:
     """Return from when a takeover goes on although no host has answered."""
     if not checks.knows_others:
         return checks.since + WITNESS_S

@@ -79,12 +79,12 @@ class Neighbours:
         sources = [address.ip for address in own.addresses if address.version == entrance.version]
         found = {}
         for name, peer in self._ctx.peers.items():
-            if neighbour := _on_same_subnet(sources, peer.interfaces):
+            if neighbour := _neighbour_on_same_subnet(sources, peer.interfaces):
                 found[name] = neighbour
         return found
 
 
-def _on_same_subnet(
+def _neighbour_on_same_subnet(
     sources: Sequence[IPAddress], interfaces: Sequence[NodeInterface]
 ) -> Neighbour | None:
     """Return the first of another node's interfaces that shares a subnet with a source."""

@@ -82,7 +82,7 @@ class ProbedNode:
             if target.port:
                 probed[lane].append(target)
         self.samples = {
-            lane: self.samples.get(lane) or Sample(lane, self._addressing)
+            lane: self.samples.get(lane) or Sample(lane, self._syn_and_controls)
             for lane in sorted(probed)
         }
         for lane, sample in self.samples.items():
@@ -117,7 +117,7 @@ class ProbedNode:
             self._examination = _Examination()
             self._review_all()
         examination = self._examination
-        proven = next((trial for trial in self._failing() if trial.is_proven), None)
+        proven = next((trial for trial in self._failing_trials() if trial.is_proven), None)
         if examination.proven and not proven:
             self._review_all()
         examination.proven = proven
@@ -152,7 +152,7 @@ class ProbedNode:
         """Return the probes for a proof, if one is needed. One is enough for all lanes."""
         if self._examination is None or self._examination.proven:
             return []
-        suspect = next((trial for trial in self._failing() if trial.needs_proof), None)
+        suspect = next((trial for trial in self._failing_trials() if trial.needs_proof), None)
         return [suspect.batch(PROOF, controls=PROOF)] if suspect else []
 
     def repetitions(self) -> list[Batch]:
@@ -179,11 +179,11 @@ class ProbedNode:
         peer = self._ctx.peers.get(self.name)
         if peer and not peer.knows_lanes:
             return self._results_for_each_address()
-        failed = self._failing() if self._examination.proven else []
+        failed = self._failing_trials() if self._examination.proven else []
         return ProbeResults(
             node_id(self.name),
             failed=AddressRanges.exactly(trial.target.ip for trial in failed),
-            served=AddressRanges.exactly(target.ip for target in self._served()),
+            served=AddressRanges.exactly(target.ip for target in self._served_targets()),
         )
 
     def unattended_entrances(self) -> list[Entrance]:
@@ -206,7 +206,7 @@ class ProbedNode:
         }
         if not lapsed:
             return False
-        served = self._served()
+        served = self._served_targets()
         for results in self._ctx.results_about(self.name):
             served += (target for target in self._targets() if target.ip in results.served)
         working = with_shorter(target.lane(self.name) for target in served)
@@ -253,7 +253,7 @@ class ProbedNode:
 
     def _results_for_each_address(self) -> ProbeResults:
         """Return results for a speaker of 0.7, which would take a sample for all addresses."""
-        lanes = with_shorter(target.lane(self.name) for target in self._served())
+        lanes = with_shorter(target.lane(self.name) for target in self._served_targets())
         served = {target.ip for target in self._targets() if target.lane(self.name) in lanes}
         return ProbeResults(
             node_id(self.name),
@@ -261,7 +261,7 @@ class ProbedNode:
             served=AddressRanges.of(served, among=self._ctx.targets, with_excess=True),
         )
 
-    def _served(self) -> list[Target]:
+    def _served_targets(self) -> list[Target]:
         """Return the sampled addresses whose probes contradict a fault."""
         return [
             trial.target
@@ -279,7 +279,7 @@ class ProbedNode:
         own_segments = self._ctx.segments_of(trial.target.interface)
         return not fault.segments or bool(fault.segments & own_segments)
 
-    def _failing(self) -> list[Trial]:
+    def _failing_trials(self) -> list[Trial]:
         """Return the trials that fail only through this node, in lanes where nothing passes."""
         passing = with_shorter(lane for lane, sample in self.samples.items() if sample.is_passing)
         return [
@@ -318,7 +318,7 @@ class ProbedNode:
             if neighbour and target.admits(self.name) and neighbour.receives(target.ip):
                 yield target
 
-    def _addressing(self, target: Target) -> tuple[Syn, list[Syn]]:
+    def _syn_and_controls(self, target: Target) -> tuple[Syn, list[Syn]]:
         syn = self.entrances[target.entrance].syn(target)
         controls = self._neighbours.controls(target, self.name) if self._has_speaker else []
         return syn, controls

@@ -70,7 +70,7 @@ class Probes:
             node.plan(neighbours)
             self._current[name] = node
         self._former = dict([*known.items()][-MAX_FORMER:])
-        for node in self._absent():
+        for node in self._absent_nodes():
             node.plan(neighbours)
 
     def turns(self) -> list[Turn]:
@@ -91,7 +91,7 @@ class Probes:
         """Return the probes to send now."""
         before = self._active
         self._active = [*self._current.values()]
-        self._active += (node for node in self._absent() if self._is_restarting(node.name))
+        self._active += (node for node in self._absent_nodes() if self._is_restarting(node.name))
         for node in self._active:
             if node not in before:
                 node.resume()
@@ -136,23 +136,27 @@ class Probes:
             if entrance.interface not in self._passed_on:
                 self._segments.seek_witness(entrance.interface, node.entrances[entrance].address)
 
-    def _absent(self) -> list[ProbedNode]:
+    def _absent_nodes(self) -> list[ProbedNode]:
         return [node for node in self._former.values() if node.name not in self._ctx.peers]
 
     def _fill_round(self) -> None:
         """Choose the most important batches. What could clear a lane comes before a proof."""
         while self._sent_at and self._sent_at[0] < self._ctx.now - WINDOW_S:
             self._sent_at.popleft()
-        self._admit(self._wanted(ProbedNode.rechecks), MAX_PROBES)
-        bursts = self._wanted(ProbedNode.follow_ups) + self._wanted(ProbedNode.proofs)
+        self._admit(self._wanted_batches(ProbedNode.rechecks), MAX_PROBES)
+        bursts = self._wanted_batches(ProbedNode.follow_ups) + self._wanted_batches(
+            ProbedNode.proofs
+        )
         if self._admit(bursts, MAX_PROBES - RESERVED):
-            self._admit(self._wanted(ProbedNode.repetitions), MAX_PROBES - RESERVED)
+            self._admit(self._wanted_batches(ProbedNode.repetitions), MAX_PROBES - RESERVED)
             for node in self._active:
                 node.on_round_sent()
         self._admit(self._singles, MAX_PROBES)
         self._singles = []
 
-    def _wanted(self, kind: Callable[[ProbedNode], list[Batch]]) -> list[tuple[ProbedNode, Batch]]:
+    def _wanted_batches(
+        self, kind: Callable[[ProbedNode], list[Batch]]
+    ) -> list[tuple[ProbedNode, Batch]]:
         return [(node, batch) for node in self._active for batch in kind(node)]
 
     def _admit(self, batches: Iterable[tuple[ProbedNode, Batch]], limit: int) -> bool:

@@ -65,7 +65,10 @@ class Rollout:
             self._healthy_at.setdefault(node, now)
 
     def nodes_to_ask(self, endpoints: Endpoints) -> list[NodeName]:
-        """Return whose health ports to ask. Only a node that comes or goes needs to know soon."""
+        """Return the nodes whose `healthCheckNodePort` to poll.
+
+        There are none unless this node gains or loses its Pod.
+        """
         is_concerned = self._node in endpoints.terminating or self._node in self.arriving
         return [node for node in self.arriving if is_concerned and node not in self._healthy_at]
 

@@ -100,7 +100,7 @@ class Sample:
     @property
     def silent_since(self) -> float:
         """Since when all Services that have ever passed fail; infinity if they do not."""
-        trials = self._telling()
+        trials = self._informative_trials()
         if sum(trial.misses for trial in trials) < SURELY_SILENT:
             return inf
         return max(trial.failing_since for trial in trials)
@@ -108,7 +108,7 @@ class Sample:
     @property
     def uncleared_since(self) -> float:
         """Since when no Service is steady any more; infinity if one is, or none ever was."""
-        trials = self._telling()
+        trials = self._informative_trials()
         if any(trial.is_steady for trial in trials):
             return inf
         times = (trial.unsteady_since for trial in trials)
@@ -180,7 +180,7 @@ class Sample:
         if (has_failed or has_returned) and not self.review_rounds:
             self.review(now=sent_at)
 
-    def _telling(self) -> list[Trial]:
+    def _informative_trials(self) -> list[Trial]:
         """Return the trials whose failure would be news."""
         return [trial for trial in self.trials if trial.has_passed and not trial.has_direct_return]
 
@@ -192,12 +192,14 @@ class Sample:
         for trial in replaceable:
             if trial.is_answering:
                 self._replaced_at.pop(_key(trial.target), None)
-            elif trial.misses >= SILENT and not (trial.fails_alone or trial is self._kept()):
+            elif trial.misses >= SILENT and not (
+                trial.fails_alone or trial is self._trial_to_keep()
+            ):
                 self._replaced_at[_key(trial.target)] = now
         if self._replaced_at != before:
             self._choose()
 
-    def _kept(self) -> Trial | None:
+    def _trial_to_keep(self) -> Trial | None:
         """Return the trial that is never replaced, since only one that has passed can fail."""
         return max(
             (trial for trial in self.trials if trial.has_passed),
@@ -208,7 +210,7 @@ class Sample:
     def _choose(self) -> None:
         """Fill the sample anew. Services that stay in it keep their trials."""
         known = {_key(trial.target): trial for trial in self.trials}
-        kept = self._kept()
+        kept = self._trial_to_keep()
         chosen = [_key(kept.target)] if kept else []
         while len(chosen) < min(SIZE, len(self._targets)):
             chosen.append(self._best_addition(chosen))

@@ -146,7 +146,7 @@ class Segments:
 
     def _ask_witnesses(self, name: str, node: IPAddress) -> Job:
         others = [ip for ip in self._hosts(name) if ip != node]
-        answers = yield self._within_budget(name, [node, *others[:1]])
+        answers = yield self._queries_within_budget(name, [node, *others[:1]])
         if any(answers):
             self.on_heard(name)
 
@@ -163,7 +163,7 @@ class Segments:
         hosts = self._hosts(name)
         misses = self._misses.get(name, 0)
         asked = [_host_for(attempt, hosts) for attempt in range(misses, misses + count)]
-        queries = self._within_budget(name, asked)
+        queries = self._queries_within_budget(name, asked)
         answers = yield queries
         for query, is_answered in zip(queries, answers, strict=True):
             if is_answered:
@@ -180,7 +180,7 @@ class Segments:
         pause = 0
         while host in self._wanted and all(host.beside != each.beside for each in self.reached):
             hosts = [host.ip] if self._can_ask(name, host.ip) else []
-            answers = yield self._within_budget(name, hosts)
+            answers = yield self._queries_within_budget(name, hosts)
             if any(answers) and host in self._wanted:
                 self.reached.add(host)
             for _ in range(pause):
@@ -199,7 +199,7 @@ class Segments:
         interface = self._ctx.interfaces.get(name)  # one without an address may be unlisted
         return interface.has_sender_for(host) if interface else host.version == 6
 
-    def _within_budget(self, name: str, hosts: list[IPAddress]) -> list[Query]:
+    def _queries_within_budget(self, name: str, hosts: list[IPAddress]) -> list[Query]:
         """Return the requests that the ARP rate limit allows. A takeover's probes go first."""
         queries: list[Query] = []
         for ip in hosts:

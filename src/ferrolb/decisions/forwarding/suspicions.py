@@ -55,7 +55,9 @@ class _Evidence:
         self._cleared = with_shorter(target.lane(ctx.node) for target in self._served)
         failed = (each for results in reports for each in own if each.ip in results.failed)
         self._failed = {target for target in failed if not self._is_cleared(target)}
-        self._broken = {target.entrance for target in self._failed if self._counts(target)}
+        self._broken = {
+            target.entrance for target in self._failed if self._counts_as_evidence(target)
+        }
         self._failed_lanes = {target.lane(ctx.node) for target in self._failed if target.counts}
 
     def condemns(self, target: Target) -> bool:
@@ -64,7 +66,7 @@ class _Evidence:
             return False
         # Only a sample gets probes. It stands for the lane's Services that the proxy treats alike.
         has_failed_sample = target.counts and target.lane(self._node) in self._failed_lanes
-        return self._counts(target) or target in self._failed or has_failed_sample
+        return self._counts_as_evidence(target) or target in self._failed or has_failed_sample
 
     def refutes(self, cause: FaultCause, target: Target) -> bool:
         """Return whether probes that pass rule out a cause for an address."""
@@ -75,7 +77,7 @@ class _Evidence:
             return remote in self._cleared
         return self._is_cleared(target)
 
-    def _counts(self, target: Target) -> bool:
+    def _counts_as_evidence(self, target: Target) -> bool:
         return target.counts_on(target.path(self._node))
 
     def _is_cleared(self, target: Target) -> bool:

@@ -117,14 +117,14 @@ class Verdict:
         candidates = 1 + sum(map(self._ctx.targets[ip].admits, self._ctx.peers))
         return 2 * failing <= candidates
 
-    def _avoided(self) -> set[IPAddress]:
+    def _avoided_addresses(self) -> set[IPAddress]:
         return {ip for ip, outage in self._outages.items() if outage.stage is FaultStage.AVOIDED}
 
     def _follow_losses(self, found: Mapping[IPAddress, Suspicion]) -> None:
         """Remember the addresses that leave. One that is here again has ended its wait."""
         now = self._ctx.now
         announced = self._announced()
-        leaving = {ip for ip in self._avoided() if ip in announced}
+        leaving = {ip for ip in self._avoided_addresses() if ip in announced}
         if leaving and not self._lost:
             if now < self._lost_at + CALM_S:
                 self._recovery_s = min(2 * self._recovery_s, MAX_RECOVERY_S)
@@ -147,7 +147,7 @@ class Verdict:
         for ip, suspicion in found.items():
             stage = FaultStage.SUSPECTED if suspicion.is_refuted else self._outages[ip].stage
             groups[stage, suspicion.cause, ctx.targets[ip].interface].add(ip)
-        for ip in self._lost.keys() - self._avoided():
+        for ip in self._lost.keys() - self._avoided_addresses():
             groups[FaultStage.RECOVERING, self._lost[ip].cause, ctx.targets[ip].interface].add(ip)
         return frozenset(
             Fault(

@@ -147,7 +147,9 @@ class Allocator:
         """Return the addresses' pool if the Service may hold them, or else the refusal."""
         state = self._table.pool_of(ips)
         if state is None:
-            return not_in_config(ips, self._not_holding(), cause=self._table.why_unusable(ips))
+            return not_in_config(
+                ips, self._not_in_pool_verdicts(), cause=self._table.why_unusable(ips)
+            )
         if not is_compatible(state.pool, claim):
             text = f"pool {state.name} not compatible for ip assignment"
             return refuse(
@@ -168,7 +170,7 @@ class Allocator:
         pool = self.check(claim, ips)
         if isinstance(pool, Refused):
             return pool
-        ordered = _ordered(ips)
+        ordered = _sort_by_family(ips)
         self._record(claim, ordered, pool)
         return Assigned(
             ips=ordered, pool=pool, pools=(PoolVerdict(pool, Reason.CHOSEN, "holds the address"),)
@@ -292,7 +294,7 @@ class Allocator:
         They count as taken, and no new Service may share them. This Service's ports and sharing key
         do not restrict the Services that share them already.
         """
-        ordered = _ordered(ips)
+        ordered = _sort_by_family(ips)
         state = self._table.pool_of(ordered)
         self._put(
             claim.key,
@@ -331,7 +333,7 @@ class Allocator:
         """
         conflict = self.conflict(claim, ips)
         if conflict is None:
-            self._record(claim, _ordered(ips), None)
+            self._record(claim, _sort_by_family(ips), None)
         return conflict
 
     def allocate(self, claim: Claim, *, room_for: int = 1) -> Assigned | Refused:
@@ -358,7 +360,7 @@ class Allocator:
                     self._record(claim, found.ips, found.pool)
                     return Assigned(ips=found.ips, pool=found.pool, pools=tuple(verdicts))
         verdicts = [self._with_cause(verdict, claim) for verdict in verdicts]
-        verdicts.extend(self._ruled_out(claim))
+        verdicts.extend(self._skipped_pool_verdicts(claim))
         return Refused(Reason.NO_SUITABLE_POOL, "no available IPs", tuple(verdicts))
 
     def allocate_from_pool(self, claim: Claim, name: PoolName) -> Assigned | Refused:
@@ -399,26 +401,26 @@ class Allocator:
         held = self._allocations[claim.key]
         state = self._table.pool_of(held.ips)
         if state is None:
-            return not_in_config(held.ips, self._not_holding())
+            return not_in_config(held.ips, self._not_in_pool_verdicts())
         skipped = {*held.ips, *besides}
         extra = state.first(
             claim, version, at_last=True, avoids=lambda ip: ip in skipped or avoids(ip)
         )
         if extra is None:
-            return self._none_left(claim, state, version)
+            return self._no_address_refusal(claim, state, version)
         return self.assign(claim, (*held.ips, extra))
 
     def assign_with_other_family(self, claim: Claim, ip: IPAddress) -> Assigned | Refused:
         """Assign this address and one of the other IP family from its pool, or neither."""
         state, version = self._table.covering(ip), other_family(ip.version)
         if state is None:
-            return not_in_config([ip], self._not_holding())
+            return not_in_config([ip], self._not_in_pool_verdicts())
         other = state.first(claim, version, at_last=True)
         if other is None:
-            return self._none_left(claim, state, version)
+            return self._no_address_refusal(claim, state, version)
         return self.assign(claim, (ip, other))
 
-    def _none_left(self, claim: Claim, state: PoolState, version: int) -> Refused:
+    def _no_address_refusal(self, claim: Claim, state: PoolState, version: int) -> Refused:
         if version in state.spaces and (closed := closed_to(state.pool, claim.load_balancer_class)):
             return closed
         single = replace(claim, family=Family.IPV4 if version == 4 else Family.IPV6)
@@ -527,26 +529,25 @@ class Allocator:
         state = self._table.states[verdict.pool]
         return with_cause(verdict, claim, state=state, occupancy=self._occupancy)
 
-    def _not_holding(self) -> tuple[PoolVerdict, ...]:
+    def _not_in_pool_verdicts(self) -> tuple[PoolVerdict, ...]:
         held = tuple(
             PoolVerdict(name, Reason.NOT_IN_POOL, "does not hold the address")
             for name in self._table.states
         )
-        return held + self._invalid()
+        return held + self._invalid_pool_verdicts()
 
-    def _ruled_out(self, claim: Claim) -> list[PoolVerdict]:
-        """Return each pool that automatic assignment skips for the Service, with the reason."""
+    def _skipped_pool_verdicts(self, claim: Claim) -> list[PoolVerdict]:
         verdicts = (why_skipped(state.pool, claim) for state in self._table.states.values())
-        return [*filter(None, verdicts), *self._invalid()]
+        return [*filter(None, verdicts), *self._invalid_pool_verdicts()]
 
-    def _invalid(self) -> tuple[PoolVerdict, ...]:
+    def _invalid_pool_verdicts(self) -> tuple[PoolVerdict, ...]:
         return tuple(
             PoolVerdict(name, Reason.POOL_INVALID, "its configuration is invalid")
             for name in sorted(self._table.config.invalid - self._table.states.keys())
         )
 
 
-def _ordered(ips: Sequence[IPAddress]) -> tuple[IPAddress, ...]:
+def _sort_by_family(ips: Sequence[IPAddress]) -> tuple[IPAddress, ...]:
     return tuple(sorted(ips, key=_version))
 
 

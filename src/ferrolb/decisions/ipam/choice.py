@@ -98,12 +98,12 @@ def why_not(claim: Claim, state: PoolState, found: Candidates) -> PoolVerdict:
     missing = [family for family in wanted if have[family] is None and family not in absent]
     # where one family is enough, a free address would help, so the Service must wait for it
     if absent and not (missing and claim.policy == IPFamilyPolicy.PREFER_DUAL_STACK):
-        text = f"has no {_named(absent)} addresses"
+        text = f"has no {_format_families(absent)} addresses"
         return PoolVerdict(state.name, Reason.NO_ADDRESS_OF_FAMILY, text)
     if any(state.at_limit(claim, _VERSIONS[family]) is not None for family in missing):
         return limit_reached(state.pool, claim).pools[0]
     if missing:
-        text = f"no free {_named(missing)} address"
+        text = f"no free {_format_families(missing)} address"
         return PoolVerdict(state.name, Reason.NO_FREE_ADDRESS, text)
     return PoolVerdict(state.name, Reason.FAMILY_MISMATCH, "ipFamilyPolicy asks for one family")
 
@@ -118,5 +118,5 @@ def why_skipped(pool: Pool, claim: Claim) -> PoolVerdict | None:
     return None if closed is None else closed.pools[0]
 
 
-def _named(families: Iterable[Family]) -> str:
+def _format_families(families: Iterable[Family]) -> str:
     return " or ".join(f"IPv{_VERSIONS[family]}" for family in families)

@@ -63,14 +63,14 @@ class ForeignUse:
         """
         if not isinstance(other, ForeignUse):
             return NotImplemented
-        return self._compared == other._compared
+        return self._comparison_key == other._comparison_key
 
     @override
     def __hash__(self) -> int:
-        return hash(self._compared)
+        return hash(self._comparison_key)
 
     @property
-    def _compared(self) -> tuple[object, ...]:
+    def _comparison_key(self) -> tuple[object, ...]:
         return (self.ip, self.owner, self.kind, self.ports, self.load_balancer_class)
 
     @property

@@ -132,7 +132,7 @@ class PoolState:
         return (
             None
             if self._quota(claim.key.namespace, version) > 0
-            else self._held(claim.key.namespace, version)
+            else self._ips_of_namespace(claim.key.namespace, version)
         )
 
     def is_over_limit(self, namespace: str, ips: Iterable[IPAddress]) -> bool:
@@ -189,13 +189,15 @@ class PoolState:
         positions = (self.position_of(ip) for ip in ips if ip.version == version)
         return {position for position in positions if position is not None}
 
-    def _held(self, namespace: str, version: int) -> Collection[IPAddress]:
+    def _ips_of_namespace(self, namespace: str, version: int) -> Collection[IPAddress]:
         return self._by_namespace.get((namespace, version), ())
 
     def _quota(self, namespace: str, version: int) -> int:
         """Return how many more addresses the namespace may have; negative if it has too many."""
         limit = self.pool.rules.max_per_namespace
-        return SATURATED if limit is None else limit - len(self._held(namespace, version))
+        return (
+            SATURATED if limit is None else limit - len(self._ips_of_namespace(namespace, version))
+        )
 
     def usage(self) -> PoolUsage:
         """Return the pool's capacity and its number of assigned addresses, per IP family."""
@@ -242,7 +244,7 @@ class PoolTable:
                     for prefix in state.pool.prefixes
                     if prefix.version == version
                 ),
-                key=_first,
+                key=_span_start,
             )
             for version in (4, 6)
         }
@@ -250,7 +252,7 @@ class PoolTable:
     def covering(self, address: IPAddress) -> PoolState | None:
         """Return the pool one of whose prefixes holds the address, usable or not."""
         spans = self._spans[address.version]
-        at = bisect_right(spans, int(address), key=_first) - 1
+        at = bisect_right(spans, int(address), key=_span_start) - 1
         if at < 0 or int(address) > spans[at][1]:
             return None
         return spans[at][2]
@@ -317,5 +319,5 @@ def _rank(state: PoolState) -> tuple[bool, int, PoolName]:
     return (True, 0, state.name) if priority <= 0 else (False, priority, state.name)
 
 
-def _first(span: tuple[int, int, PoolState]) -> int:
+def _span_start(span: tuple[int, int, PoolState]) -> int:
     return span[0]

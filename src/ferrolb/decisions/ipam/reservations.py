@@ -25,7 +25,7 @@ def reserved_for_others(state: PoolState, key: ServiceKey, ip: IPAddress) -> Ref
     if owners is None or key in owners:
         return None
     cause = f"request another address, or name this Service in {PoolRule.RESERVE} of the pool"
-    return refuse(Reason.RESERVED, _reserved(state, ip), state.name, cause=cause)
+    return refuse(Reason.RESERVED, _describe_reservation(state, ip), state.name, cause=cause)
 
 
 def unmet_reservations(
@@ -40,13 +40,16 @@ def unmet_reservations(
 
     for ip, owners in state.reserved_for.items():
         if others := sorted(occupancy.holders(ip).difference(owners)):
-            text = f"{_reserved(state, ip)}, but stays assigned to {quote_some(others)}"
+            text = f"{_describe_reservation(state, ip)}, but stays assigned to {quote_some(others)}"
             yield breach([*others, *owners], text)
         for use in occupancy.foreign(owners[0], ip):
             other = use.owner
             is_external = use.kind is UseKind.EXTERNAL_IP and other not in owners
             if is_external and isinstance(other, ServiceKey):
-                text = f"{_reserved(state, ip)}, but is also {use.describe()}; remove it there"
+                text = (
+                    f"{_describe_reservation(state, ip)}, but is also {use.describe()}; "
+                    "remove it there"
+                )
                 yield breach([other, *owners], text)
     for line in state.pool.reservations:
         held = allocations.get(line.service)
@@ -62,5 +65,5 @@ def unmet_reservations(
             )
 
 
-def _reserved(state: PoolState, ip: IPAddress) -> str:
+def _describe_reservation(state: PoolState, ip: IPAddress) -> str:
     return f"{quote(ip)} is reserved for {quote_some(state.reserved_for[ip])}"

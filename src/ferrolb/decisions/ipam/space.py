@@ -75,7 +75,7 @@ class AddressSpace:
     def position_of(self, address: IPAddress) -> int | None:
         """Return an address's index in the pool; None if outside, or skipped by `avoidBuggyIPs`."""
         number = int(address)
-        at = bisect_right(self._spans, number, key=_first) - 1
+        at = bisect_right(self._spans, number, key=_span_start) - 1
         if at < 0:
             return None
         first, last, offset = self._spans[at]
@@ -107,7 +107,7 @@ class AddressSpace:
         while best < self._size and not suits(best):
             best = self._taken.first_gap(best + 1)
         if terms.sharing:
-            for positions in self._joinable(terms):
+            for positions in self._shareable_positions(terms):
                 best = min(best, next(filter(suits, positions), best))
         if best >= self._size and at_last:
             best = next((position for _, position in self._last_resorts if suits(position)), best)
@@ -139,14 +139,14 @@ class AddressSpace:
         """
         found = (
             position
-            for positions in self._joinable(terms)
+            for positions in self._shareable_positions(terms)
             for position in positions
             if position in among
         )
         best = min(found, default=None)
         return None if best is None else self._address_at(best)
 
-    def _joinable(self, terms: Terms) -> Iterator[list[int]]:
+    def _shareable_positions(self, terms: Terms) -> Iterator[list[int]]:
         for group in terms.automatic_groups:
             for ports, positions in self._shared.get(group, {}).items():
                 if ports.isdisjoint(terms.port_set):
@@ -203,9 +203,9 @@ class AddressSpace:
             if prefix.version == self._version
         )
         for low, high in numbers.ranges():
-            begin = max(bisect_right(self._spans, low, key=_first) - 1, 0)
+            begin = max(bisect_right(self._spans, low, key=_span_start) - 1, 0)
             for first, last, offset in self._spans[
-                begin : bisect_right(self._spans, high, key=_first)
+                begin : bisect_right(self._spans, high, key=_span_start)
             ]:
                 base = offset - self._rank(first)
                 start, stop = self._rank(max(low, first)), self._rank(min(high, last) + 1)
@@ -237,5 +237,5 @@ class AddressSpace:
         return SATURATED if is_huge and left >> (_HUGE_HOST_BITS - 1) else min(left, SATURATED)
 
 
-def _first(span: tuple[int, int, int]) -> int:
+def _span_start(span: tuple[int, int, int]) -> int:
     return span[0]

@@ -73,7 +73,7 @@ class Keeper:
                 if bgp.peers[ref].is_at(labels)
             )
         }
-        held |= self._in_use(states)
+        held |= self._peer_versions_in_use(states)
         held = {ref: version for ref, version in held.items() if version != versions[ref]}
         self.saved = Saved(versions, held, revisions)
         self.invalid = frozenset(error.object for error in (*pools.errors, *layer2.errors, *errors))
@@ -82,7 +82,7 @@ class Keeper:
         known = self._recent.get(ref) or [self.saved.versions.get(ref, newest)]
         return [newest, *(version for version in known if version != newest)][:_RECENT_VERSIONS]
 
-    def _in_use(self, states: Mapping[NodeName, Json]) -> dict[ObjectRef, JsonObject]:
+    def _peer_versions_in_use(self, states: Mapping[NodeName, Json]) -> dict[ObjectRef, JsonObject]:
         """Return for each BGPPeer the newest of our versions that a speaker reports."""
         reported: dict[ObjectRef, list[Json]] = {}
         for state in states.values():

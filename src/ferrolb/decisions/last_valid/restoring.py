@@ -85,15 +85,21 @@ class _Reader:
 
     def read(self, ref: ObjectRef, version: Json, *, current: Json) -> None:
         match ref.kind:
-            case config.COMMUNITY_KIND if community := _valid(config.read_community(version)):
+            case config.COMMUNITY_KIND if community := _draft_if_valid(
+                config.read_community(version)
+            ):
                 self._communities[ref] = community
                 self._aliases.update(community.aliases)
-            case config.BFD_PROFILE_KIND if profile := _valid(config.read_bfd_profile(version)):
+            case config.BFD_PROFILE_KIND if profile := _draft_if_valid(
+                config.read_bfd_profile(version)
+            ):
                 self._profiles[ref] = profile
-            case config.POOL_KIND if pool := _valid(config.read_ip_address_pool(version)):
+            case config.POOL_KIND if pool := _draft_if_valid(config.read_ip_address_pool(version)):
                 self._pools[ref] = replace(pool, rules=config.read_pool_rules(version)[0])
             case config.LEGACY_POOL_KIND:
-                if pool := _valid(config.read_address_pool(version, self._aliases_of(version))):
+                if pool := _draft_if_valid(
+                    config.read_address_pool(version, self._aliases_of(version))
+                ):
                     self._pools[ref] = pool
             case config.L2_ADVERTISEMENT_KIND:
                 self._read_layer2(ref, version)
@@ -118,7 +124,9 @@ class _Reader:
             self._layer2[ref] = replace(draft, extent=_read_extent(version))
 
     def _read_advertisement(self, ref: ObjectRef, version: Json) -> None:
-        if found := _valid(config.read_bgp_advertisement(version, self._aliases_of(version))):
+        if found := _draft_if_valid(
+            config.read_bgp_advertisement(version, self._aliases_of(version))
+        ):
             self._advertisements[ref] = replace(
                 found,
                 exceptions=tuple(sorted(_lengths(version), key=lambda one: one[:2])),
@@ -129,24 +137,28 @@ class _Reader:
                 self._served[ref] = frozenset(PoolName(text_at(name)) for name in names)
 
     def _with_password(self, ref: ObjectRef, version: Json, current: Json) -> BgpPeer | None:
-        peer = _valid(config.read_peer(version))
+        peer = _draft_if_valid(config.read_peer(version))
         if peer and object_at(version).get("isAuthenticated"):
             password = text_at(current, "spec", "password")
             if self._passwords is None:  # for who opens no session, it is enough that it had one
                 password = password or "unknown"
             return replace(peer, password=password) if password else None
-        return _valid(self._passwords.complete(ref, peer)) if peer and self._passwords else peer
+        return (
+            _draft_if_valid(self._passwords.complete(ref, peer))
+            if peer and self._passwords
+            else peer
+        )
 
     def _add_peer(self, ref: ObjectRef, peer: BgpPeer, profile_spec: Json) -> None:
         named = ObjectRef(config.BFD_PROFILE_KIND, ref.namespace, peer.bfd_profile)
         read = config.read_bfd_profile({"metadata": {"name": named.name}, "spec": profile_spec})
-        if profile_spec and (profile := _valid(read)):
+        if profile_spec and (profile := _draft_if_valid(read)):
             self._profiles.setdefault(named, profile)
         if not peer.bfd_profile or named in self._profiles:
             self._peers[ref] = peer
 
 
-def _valid(read: tuple[_Draft, list[config.Issue]]) -> _Draft | None:
+def _draft_if_valid(read: tuple[_Draft, list[config.Issue]]) -> _Draft | None:
     draft, issues = read
     return None if issues else draft
 

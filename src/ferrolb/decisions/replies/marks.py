@@ -27,7 +27,7 @@ class MarkMask:
     def is_valid(self) -> bool:
         """Whether these are 1 to `MAX_MARK_BITS` adjacent bits of the 32."""
         fits = 0 < self.bits < 2**32 and self.bits.bit_count() <= MAX_MARK_BITS
-        return fits and self.capacity * self._lowest == self.bits
+        return fits and self.capacity * self._lowest_bit == self.bits
 
     @property
     def capacity(self) -> int:
@@ -36,7 +36,7 @@ class MarkMask:
 
     def mark(self, number: int) -> int:
         """Return a next hop's mark. Marks count down, since hand-written rules count up from 1."""
-        return self.bits - number * self._lowest
+        return self.bits - number * self._lowest_bit
 
     def colliding(self, mark: int, mask: int, *, is_earlier: bool) -> set[int]:
         """Return the numbers that another program's routing rule `fwmark mark/mask` rules out.
@@ -51,7 +51,7 @@ class MarkMask:
         }
 
     @property
-    def _lowest(self) -> int:
+    def _lowest_bit(self) -> int:
         return self.bits & -self.bits
 
 

@@ -146,7 +146,7 @@ class Assigner:
             recorder=self._recorder,
             metrics=metrics,
             signals=signals,
-            guard=self._writing,
+            guard=self._guard_write,
             record=self._decision_logger.on_outcome,
         )
         self._coverage = CoverageReporter(
@@ -243,7 +243,7 @@ class Assigner:
         self._trigger.touched(self._engine.pools_touched())
 
     @asynccontextmanager
-    async def _writing(self, obj: ServiceObject, outcome: Outcome) -> AsyncIterator[None]:
+    async def _guard_write(self, obj: ServiceObject, outcome: Outcome) -> AsyncIterator[None]:
         async with self._own_term().writing(obj, outcome):
             # the wait for the Lease may have lasted through a whole outage
             self._checks.require_unchanged(self._passes[outcome.key])

@@ -186,7 +186,7 @@ def _describe(
             str(holder.key): _request(holder, has_terms=True) for holder in holders[:_MAX_LISTED]
         },
         "pools": {
-            pool.name: _without_empty(
+            pool.name: _non_empty_fields(
                 ranges=_ranges(pool),
                 manual=not pool.auto_assign,
                 avoidsBuggy=pool.avoid_buggy_ips,
@@ -198,14 +198,14 @@ def _describe(
             for pool in listed[:_MAX_LISTED]
         },
     }
-    return fields | {"inputs": _without_empty(**inputs)}
+    return fields | {"inputs": _non_empty_fields(**inputs)}
 
 
 def _request(service: Service, *, has_terms: bool) -> dict[str, object]:
     """Describe a Service's address request for the log; sharing key and selector as checksums."""
     requested, claim = address_request_of(service), claim_of(service)
     terms = claim.terms
-    return _without_empty(
+    return _non_empty_fields(
         family=claim.family.value,
         policy=len(service.cluster_ips) > 1 and claim.policy.value,
         prefersIpv6=service.ip_families[:1] == ("IPv6",),
@@ -229,5 +229,5 @@ def _cut(text: str) -> str:
     return abbreviate(text, _MAX_TEXT)
 
 
-def _without_empty(**fields: object) -> dict[str, object]:
+def _non_empty_fields(**fields: object) -> dict[str, object]:
     return {name: value for name, value in fields.items() if value}

@@ -32,7 +32,7 @@ def left_webhook_remarks(
     """
     ref = ObjectRef(VALIDATING_WEBHOOK_CONFIGURATIONS.kind, "", CONFIGURATION_NAME)
     for configuration in configurations:
-        called = sorted(set(_called(configuration, namespace)))
+        called = sorted(set(_called_services(configuration, namespace)))
         missing = [name for name in called if (namespace, name) not in services]
         if missing:
             message = (
@@ -43,7 +43,7 @@ def left_webhook_remarks(
             yield ConfigRemark(object=ref, path="webhooks", message=message)
 
 
-def _called(configuration: Json, namespace: str) -> Iterator[str]:
+def _called_services(configuration: Json, namespace: str) -> Iterator[str]:
     """Yield the names of the Services in `namespace` that this configuration's webhooks call.
 
     Webhooks with `failurePolicy: Ignore` are skipped.

@@ -107,7 +107,7 @@ class _Controller:
     def _samples(self) -> list[PoolSample]:
         return self._assigner.samples()
 
-    def _assigned(self) -> dict[ServiceKey, list[str]]:
+    def _assigned_addresses(self) -> dict[ServiceKey, list[str]]:
         return {
             ServiceKey(obj.metadata.namespace, obj.metadata.name): [
                 text_at(entry, "ip") for entry in obj.ingress
@@ -161,7 +161,10 @@ class _Controller:
             group.create_task(dropping, name="dead endpoints")
         if options.webhooks is not None:
             webhooks = run_webhooks(
-                self._client, options.webhooks, namespace=options.namespace, assigned=self._assigned
+                self._client,
+                options.webhooks,
+                namespace=options.namespace,
+                assigned=self._assigned_addresses,
             )
             group.create_task(webhooks, name="webhooks")
 

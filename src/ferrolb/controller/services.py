@@ -110,7 +110,7 @@ class ServiceReconciler:
                 # nothing has happened that an event could report; what lasts is reported with
                 # the write
                 self._unconfirmed[service_key] = replace(outcome, events=())
-                return _sooner(admitted, outcome.look_again_s)
+                return _earlier_requeue(admitted, outcome.look_again_s)
             self._unconfirmed[service_key] = outcome = admitted
             await self._write(obj, outcome, condition)
         self._unconfirmed.pop(service_key, None)
@@ -120,9 +120,9 @@ class ServiceReconciler:
             # after the events, which report the refusal even if the status cannot be written
             admitted = await self._conflicts.admit(obj, outcome)
             if isinstance(admitted, RequeueAfter):
-                return _sooner(admitted, outcome.look_again_s)
+                return _earlier_requeue(admitted, outcome.look_again_s)
             await self._write(obj, outcome, condition)
-        return _sooner(self._conflicts.rest(service_key), outcome.look_again_s)
+        return _earlier_requeue(self._conflicts.rest(service_key), outcome.look_again_s)
 
     def _forget(self, key: ServiceKey) -> None:
         self._signals.wake(self._engine.forget(key, now=clock.now()))
@@ -216,7 +216,7 @@ def _may_use_addresses(obj: ServiceObject) -> bool:
     return bool(is_using or obj.requested_addresses)
 
 
-def _sooner(again: RequeueAfter | None, delay_s: float | None) -> RequeueAfter | None:
+def _earlier_requeue(again: RequeueAfter | None, delay_s: float | None) -> RequeueAfter | None:
     if delay_s is None or (again is not None and again.delay_s <= delay_s):
         return again
     return RequeueAfter(delay_s)

@@ -107,7 +107,7 @@ class StatusConflicts:
     def written(self, obj: ServiceObject, outcome: Outcome, written: ServiceObject) -> None:
         """Remember our write of a Service's status, to detect another program undoing it."""
         need = _need(obj, outcome)
-        self._overwrites.written(outcome.key, need, left=_shown(written), now=_now())
+        self._overwrites.written(outcome.key, need, left=_written_fields(written), now=_now())
         conflict = self._conflicts.get(outcome.key)
         if conflict is not None:
             recorded_events = (*conflict.recorded_events, *outcome.events)[-MAX_RECORDED_EVENTS:]
@@ -141,7 +141,7 @@ class StatusConflicts:
             known = None  # the Service was deleted and made again
         if known is not None and known.name:
             return known
-        field = _contested(obj, outcome)
+        field = _contested_field(obj, outcome)
         name = await self._ask(obj, field)
         if known is not None and not name:
             return known
@@ -164,21 +164,25 @@ def _note(name: str, field: WrittenField) -> EventNote:
     return EventNote(EventType.WARNING, REASON, f"{writer} {_ADVICE[field]}")
 
 
-def _contested(obj: ServiceObject, outcome: Outcome) -> WrittenField:
+def _contested_field(obj: ServiceObject, outcome: Outcome) -> WrittenField:
     shown = {entry.ip for entry in service_from(obj).ingress}
     is_pool = outcome.is_changed and shown == set(outcome.addresses)
     return WrittenField.POOL if is_pool else WrittenField.ADDRESSES
 
 
 def _need(obj: ServiceObject, outcome: Outcome) -> Need:
-    return Need(wanted=(outcome.addresses, outcome.pool), found=_shown(obj), cause=_asked_for(obj))
+    return Need(
+        wanted=(outcome.addresses, outcome.pool),
+        found=_written_fields(obj),
+        cause=_user_fields_hash(obj),
+    )
 
 
-def _shown(obj: ServiceObject) -> object:
+def _written_fields(obj: ServiceObject) -> object:
     return (obj.ingress, allocated_from(obj), condition_from(obj))
 
 
-def _asked_for(obj: ServiceObject) -> int:
+def _user_fields_hash(obj: ServiceObject) -> int:
     """Return a hash of the fields that users set in a Service: its spec and annotations."""
     annotated = obj.metadata.annotations
     annotations = {

@@ -39,17 +39,17 @@ class PoolRanges:
 
     def renumbered(self, ip: IPAddress) -> IPv6Address | None:
         """Return the pool's address for one of a former prefix; it has the same last 64 bits."""
-        first = self._moved(int(ip), 1) if ip.version == 6 else None
+        first = self._renumbered_start(int(ip), 1) if ip.version == 6 else None
         return None if first is None else IPv6Address(first)
 
     def renumbered_prefix(self, prefix: IPNetwork) -> IPv6Network | None:
         """Return what `renumbered` makes of a part of a former subnet."""
         if prefix.version != 6 or prefix.num_addresses >= _SUBNET_SIZE:
             return None
-        first = self._moved(int(prefix[0]), prefix.num_addresses)
+        first = self._renumbered_start(int(prefix[0]), prefix.num_addresses)
         return None if first is None else IPv6Network((first, prefix.prefixlen))
 
-    def _moved(self, first: int, size: int) -> int | None:
+    def _renumbered_start(self, first: int, size: int) -> int | None:
         """Return where a range begins in the subnet that has replaced its own.
 
         That is the most similar subnet that has such addresses: the same leading bits keep a public

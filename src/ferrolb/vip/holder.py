@@ -141,11 +141,11 @@ class Holder:
 
     def server_of(self, node: NodeName) -> Server:
         """Return what a node has last said about its API server."""
-        return Server.from_words(self._words(node))
+        return Server.from_words(self._metadata_words(node))
 
     def holds(self, node: NodeName) -> bool:
         """Return whether a node has the virtual IP, according to its latest message."""
-        return _HOLDS in self._words(node)
+        return _HOLDS in self._metadata_words(node)
 
     @property
     def owner(self) -> NodeName | None:
@@ -318,7 +318,7 @@ class Holder:
         self.has_let_go = not (is_fit or (is_best and self.node in keepers))
         self.held = () if self.has_let_go else self._addresses
 
-    def _words(self, node: NodeName) -> list[str]:
+    def _metadata_words(self, node: NodeName) -> list[str]:
         facts = self.machine.facts.get(node)
         if facts is None or self.cluster.foreign(facts.metadata):
             return []

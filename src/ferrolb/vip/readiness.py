@@ -97,7 +97,7 @@ async def _first_answer(
             )
             if done:
                 break
-            report(_late(options))
+            report(_timeout_result(options))
         for task in pending:
             task.cancel()
     first = done.pop()
@@ -120,7 +120,7 @@ class _Client:
         self._streams, self._http = None, h11.Connection(h11.CLIENT)
 
     async def ask(self) -> Result:
-        result = _late(self._options)
+        result = _timeout_result(self._options)
         try:
             async with timeout(self._options.api_timeout_s + UNREADY_S):
                 result = await self._ask_again() or await self._ask_anew()
@@ -173,7 +173,7 @@ class _Client:
         return _judge(status, body, self._options.client_cert)
 
 
-def _late(options: VipOptions) -> Result:
+def _timeout_result(options: VipOptions) -> Result:
     return Result(Check.LATE, f"the API server has not answered within {options.api_timeout_s:g} s")
 
 

@@ -34,11 +34,13 @@ WantedBy=multi-user.target
 
 def systemd_unit(program: Path, flags: Sequence[str]) -> str:
     """Return the unit that runs `PROGRAM vip FLAGS`."""
-    arguments = (_quoted(flag.replace("$", "$$")) for flag in flags)
-    return _UNIT.format(command=" \\\n  ".join((f"{_quoted(str(program))} vip", *arguments)))
+    arguments = (_quote_for_systemd(flag.replace("$", "$$")) for flag in flags)
+    return _UNIT.format(
+        command=" \\\n  ".join((f"{_quote_for_systemd(str(program))} vip", *arguments))
+    )
 
 
-def _quoted(word: str) -> str:
+def _quote_for_systemd(word: str) -> str:
     """Escape a word as systemd.syntax(7) says, which includes the escapes of JSON."""
     is_plain = re.fullmatch(r"[\w=/.:\[\]-]+", word)
     return word if is_plain else json.dumps(word, ensure_ascii=False).replace("%", "%%")

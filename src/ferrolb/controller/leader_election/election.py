@@ -151,11 +151,11 @@ class LeaderElection:
         if now < self.next_deadline():
             return None
         if record is None:
-            return self._own(0, InFlight(waiting=True))
+            return self._own_record(0, InFlight(waiting=True))
         if self._must_challenge(record):
             return replace(record, is_challenged=True)
         # the predecessor's writes stay declared until they are fenced
-        return self._own((record.term + 1) % 2**31, replace(record.in_flight, waiting=True))
+        return self._own_record((record.term + 1) % 2**31, replace(record.in_flight, waiting=True))
 
     def renew(self, in_flight: InFlight) -> LeaseRecord:
         """Return the Lease record that the leader must write to stay the leader.
@@ -163,7 +163,7 @@ class LeaderElection:
         The record lists `in_flight`, the Services for which it may have unfinished writes.
         """
         self._declared.add(in_flight)
-        return self._own(self.term or 0, in_flight)
+        return self._own_record(self.term or 0, in_flight)
 
     def release(self, in_flight: InFlight | None) -> LeaseRecord | None:
         """Stop leading; return the record that frees the Lease, or None if we do not hold it."""
@@ -184,7 +184,7 @@ class LeaderElection:
     def _must_challenge(self, record: LeaseRecord) -> bool:
         return self._is_on_demand and not (self._is_vacant or record.is_challenged)
 
-    def _own(self, term: int, in_flight: InFlight) -> LeaseRecord:
+    def _own_record(self, term: int, in_flight: InFlight) -> LeaseRecord:
         return LeaseRecord(
             holder=self._identity, term=term, duration_s=self._duration_s, in_flight=in_flight
         )

@@ -37,7 +37,7 @@ async def fence_services(
 
     Return how many there are. `services` must be current.
     """
-    left = _exposed(term.inherited, services, lb_class)
+    left = _services_to_fence(term.inherited, services, lb_class)
     count = len(left)
     # not the term's number, which a new Lease repeats: writing the same value changes no version
     token = secrets.token_hex(8)
@@ -71,7 +71,7 @@ async def fence_services(
     return count
 
 
-def _exposed(
+def _services_to_fence(
     in_flight: InFlight | None, services: Cache[ServiceObject], lb_class: str
 ) -> dict[tuple[str, str], ServiceObject]:
     ours = {

@@ -125,7 +125,7 @@ class Leadership:
 
     def hasten(self) -> None:
         """Retry a failed step of the election now, because the API is back after an outage."""
-        if (candidate := self._current()).error is not None:
+        if (candidate := self._current_candidate()).error is not None:
             candidate.hasten()
 
     async def _elect(self, candidates: Sequence[Candidate]) -> None:
@@ -172,15 +172,17 @@ class Leadership:
             return False
         return await self._secret.is_still_refused(since=since)
 
-    def _current(self) -> Candidate:
+    def _current_candidate(self) -> Candidate:
         is_refused = self._lease.decided.is_set() and not self._lease.joined.is_set()
         return self._secret if is_refused else self._lease
 
     def _is_leading(self) -> bool:
-        return self.term is not None and (self.term is self._alone or self._current().is_leading)
+        return self.term is not None and (
+            self.term is self._alone or self._current_candidate().is_leading
+        )
 
     def _update(self) -> None:
-        candidate = self._current()
+        candidate = self._current_candidate()
         is_joined = candidate.joined.is_set()
         term = candidate.term if is_joined else self._alone
         if term is not None and term is not self.term:

@@ -101,26 +101,26 @@ class CertificateKeeper:
             await self._secrets.synced.wait()
             while True:
                 self._is_refused = self._is_overtaken = False
-                await self._pass()
+                await self._reconcile()
                 await self._callers.wait(PATIENCE_S if self._is_refused else LOOK_S)
 
-    async def _pass(self) -> None:
+    async def _reconcile(self) -> None:
         hosts = self._callers.hosts()
         if not hosts:
             return
         names = {*hosts, f"{self._options.service}.{self._namespace}.svc"}
         now = self._client.server_time or datetime.now(UTC)
-        kept = self._kept()
+        kept = self._stored_identity()
         known = [identity for identity in (kept, self._identity) if identity is not None]
         lasting = (identity for identity in known if identity.is_lasting(names, now=now))
         identity = next(lasting, None) or renewed(known[0] if known else None, names, now=now)
         self._identity = identity
         failures = []
         if identity != kept:
-            failures += await self._try(self._store(identity))
+            failures += await self._try_step(self._store(identity))
             if self._is_overtaken:
                 return  # the watch brings the certificate that another controller has stored
-        failures += await self._try(self._callers.trust(identity.authorities))
+        failures += await self._try_step(self._callers.trust(identity.authorities))
         if identity != self._shown:
             if self._shown is not None and self._shown.is_good(names, now=now):
                 if failures:
@@ -130,7 +130,7 @@ class CertificateKeeper:
             self._show(identity)
         self._log_failures(failures)
 
-    async def _try(self, step: Coroutine[object, object, None]) -> list[str]:
+    async def _try_step(self, step: Coroutine[object, object, None]) -> list[str]:
         """Await one step of certificate upkeep; return an API error as text, so the next runs."""
         try:
             await step
@@ -148,7 +148,7 @@ class CertificateKeeper:
             get_logger().warning("webhook certificate not up to date everywhere", error=text)
         self._failure = text
 
-    def _kept(self) -> Identity | None:
+    def _stored_identity(self) -> Identity | None:
         secret = self._secrets.get((self._namespace, self._options.secret))
         return None if secret is None else identity_from(secret.data or {})
 

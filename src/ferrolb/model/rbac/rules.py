@@ -87,7 +87,7 @@ def _speaker(resource: str, *verbs: str, use: str, without: str, group: str = ME
     )
 
 
-def _everywhere(
+def _cluster_rule(
     program: Program, resource: str, *verbs: str, use: str, without: str, group: str = ""
 ) -> Rule:
     return Rule(
@@ -111,7 +111,7 @@ _NO_WEBHOOKS: Final = "with MetalLB's webhooks, you cannot apply pools or advert
 
 def _metrics(program: Program) -> tuple[Rule, Rule]:
     return (
-        _everywhere(
+        _cluster_rule(
             program,
             "tokenreviews",
             "create",
@@ -119,7 +119,7 @@ def _metrics(program: Program) -> tuple[Rule, Rule]:
             use="to authenticate a metrics scraper",
             without=_NO_METRICS,
         ),
-        _everywhere(
+        _cluster_rule(
             program,
             "subjectaccessreviews",
             "create",
@@ -131,28 +131,28 @@ def _metrics(program: Program) -> tuple[Rule, Rule]:
 
 
 RULES: Final = (
-    _everywhere(
+    _cluster_rule(
         Program.CONTROLLER,
         "services",
         *_FOLLOW,
         use="to find Services and their addresses",
         without=_WAITS,
     ),
-    _everywhere(
+    _cluster_rule(
         Program.CONTROLLER,
         "services/status",
         "patch",
         use="to write the address and pool annotation",
         without="addresses are neither assigned nor removed",
     ),
-    _everywhere(
+    _cluster_rule(
         Program.CONTROLLER,
         "namespaces",
         *_FOLLOW,
         use="to evaluate `namespaceSelectors`",
         without=_WAITS,
     ),
-    _everywhere(
+    _cluster_rule(
         Program.CONTROLLER,
         "nodes",
         *_FOLLOW,
@@ -161,7 +161,7 @@ RULES: Final = (
         "`watch`: "
         "Node changes arrive a minute late)",
     ),
-    _everywhere(
+    _cluster_rule(
         Program.CONTROLLER,
         "events",
         "create",
@@ -290,7 +290,7 @@ RULES: Final = (
     ),
     *_metrics(Program.CONTROLLER),
     *(
-        _everywhere(
+        _cluster_rule(
             Program.CONTROLLER,
             resource,
             *_FOLLOW,
@@ -354,14 +354,14 @@ RULES: Final = (
         use="to set the conversion webhook's `caBundle`",
         without="with MetalLB's CRDs, v1beta1 BGPPeers cannot be read or created",
     ),
-    _everywhere(
+    _cluster_rule(
         Program.SPEAKER,
         "services",
         *_FOLLOW,
         use="to find addresses to announce",
         without=_WAITS,
     ),
-    _everywhere(
+    _cluster_rule(
         Program.SPEAKER,
         "endpointslices",
         *_FOLLOW,
@@ -369,14 +369,14 @@ RULES: Final = (
         use="to find usable endpoints",
         without=_WAITS,
     ),
-    _everywhere(
+    _cluster_rule(
         Program.SPEAKER,
         "nodes",
         *_FOLLOW,
         use="to find eligible nodes",
         without=_WAITS,
     ),
-    _everywhere(
+    _cluster_rule(
         Program.SPEAKER,
         "events",
         "create",
@@ -490,7 +490,7 @@ RULES_OF_FRR_K8S: Final = (
         use="to configure frr-k8s, replacing the whole spec",
         without="routes do not change",
     ),
-    _everywhere(
+    _cluster_rule(
         Program.SPEAKER,
         "frrnodestates",
         *_FOLLOW,

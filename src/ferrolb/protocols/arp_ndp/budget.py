@@ -64,7 +64,7 @@ class ArpBudget:
 
     def take(self, interface: str, *, frames: int, is_probe: bool, now: float) -> float | None:
         """Count ARP frames against the rate limit; if they exceed it, return when to try again."""
-        window, total = self._recent(interface, now), self._total
+        window, total = self._current_window(interface, now), self._frame_limit
         alike = window[_Kind.PROBE if is_probe else _Kind.GRATUITOUS]
         share = (total + 1) // 2 if is_probe else total - KEPT_FOR_PROBES
         if len(alike) + frames > share or _frames(window) + frames > total:
@@ -74,7 +74,7 @@ class ArpBudget:
 
     def has_room(self, interface: str, *, now: float) -> bool:
         """Return whether the interface's rate limit allows one more ARP frame now."""
-        return _frames(self._recent(interface, now)) < self._total
+        return _frames(self._current_window(interface, now)) < self._frame_limit
 
     def take_answer(self, interface: str, *, to: bytes, now: float) -> bool:
         """Count a reply to the probe or claim of the host at MAC `to`; return whether to send it.
@@ -82,21 +82,21 @@ class ArpBudget:
         A host's first probe always gets one, because it would take silence for leave to use the
         address. Its retries get one only while that leaves room for other hosts.
         """
-        window = self._recent(interface, now)
+        window = self._current_window(interface, now)
         answers = window[_Kind.ANSWER]
         is_retry = any(sent.to == to and now < sent.at + RETRY_S for sent in answers)
         if len(answers) >= ANSWERS:
             return not is_retry
-        if is_retry and _frames(window) >= self._total - KEPT_FOR_PROBES:
+        if is_retry and _frames(window) >= self._frame_limit - KEPT_FOR_PROBES:
             return False
         answers.append(_Sent(now, to))
         return True
 
     @property
-    def _total(self) -> int:
+    def _frame_limit(self) -> int:
         return FRAMES if self.addresses <= FEW else FRAMES_PER_ADDRESS * self.addresses
 
-    def _recent(self, interface: str, now: float) -> _Window:
+    def _current_window(self, interface: str, now: float) -> _Window:
         if interface not in self._windows:
             self._windows = {
                 name: window for name, window in self._windows.items() if _is_recent(window, now)

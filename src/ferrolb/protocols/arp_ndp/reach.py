@@ -157,8 +157,8 @@ class Reach:
             networks = tuple(dict.fromkeys((*subnets, *failure.networks)))
             if networks and failure.segments.isdisjoint(attached) and not self._is_replaced(name):
                 found.append(replace(failure, networks=networks))
-        without_arp = dict(self._unanswered(4, is_pooled))
-        without_ndp = dict(self._unanswered(6, is_pooled))
+        without_arp = dict(self._interfaces_unable_to_answer(4, is_pooled))
+        without_ndp = dict(self._interfaces_unable_to_answer(6, is_pooled))
         found += (
             FailedInterface(
                 name=name,
@@ -173,7 +173,7 @@ class Reach:
     def has_no_socket(self, interface: Interface) -> bool:
         """Return whether an interface answers neither ARP nor NDP, for lack of sockets."""
         is_affected = any((interface.name, version) in self._closed for version in _WHOLE_FAMILY)
-        return is_affected and not any(self._answers(interface, each) for each in _WHOLE_FAMILY)
+        return is_affected and not any(self._can_answer(interface, each) for each in _WHOLE_FAMILY)
 
     def missing_socket(self, ip: IPAddress, rule: InterfaceRule) -> ClosedSocket | None:
         """Return a socket for lack of which no interface answers the clients of an address."""
@@ -181,16 +181,16 @@ class Reach:
             return None
         admitted = [each for each in self._working.values() if rule.admits(each.name)]
         serving = [each for each in admitted if _contains(each.subnets, [ip])] or admitted
-        if any(self._answers(interface, ip.version) for interface in serving):
+        if any(self._can_answer(interface, ip.version) for interface in serving):
             return None
         sockets = (self._closed.get((interface.name, ip.version)) for interface in serving)
         return next(filter(None, sockets), None)
 
-    def _answers(self, interface: Interface, version: int) -> bool:
+    def _can_answer(self, interface: Interface, version: int) -> bool:
         has_protocol = interface.has_arp if version == 4 else interface.has_ndp
         return has_protocol and (interface.name, version) not in self._closed
 
-    def _unanswered(
+    def _interfaces_unable_to_answer(
         self, version: int, is_pooled: Callable[[IPNetwork], bool]
     ) -> Iterator[tuple[str, list[IPNetwork]]]:
         """Yield the working interfaces that should serve an IP family and cannot, with networks.
@@ -201,12 +201,12 @@ class Reach:
         used = [c for c in self._working.values() if c.subnets or self._requested.get(c.name)]
         if version == 4:  # a link without broadcasts never had ARP
             used = [interface for interface in used if interface.has_arp]
-        able = [interface for interface in used if self._answers(interface, version)]
+        able = [interface for interface in used if self._can_answer(interface, version)]
         if len(able) == len(used) or not is_pooled(_WHOLE_FAMILY[version]):
             return
         served = {net for interface in able for net in interface.subnets if is_pooled(net)}
         serves_family = any(net.version == version for net in served)
-        for interface in (each for each in used if not self._answers(each, version)):
+        for interface in (each for each in used if not self._can_answer(each, version)):
             pooled = sorted(filter(is_pooled, interface.subnets - served), key=str)
             networks = [net for net in pooled if net.version == version]
             if not able or (pooled and not networks and not serves_family):

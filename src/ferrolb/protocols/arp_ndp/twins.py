@@ -83,7 +83,7 @@ class TwinWatch:
     def pairs(self) -> dict[Twins, bool]:
         """For each tested pair of interfaces with a common subnet, whether it shares a segment."""
         compared = (
-            Twins(*map(self._interfaces.__getitem__, self._sorted(pair)))
+            Twins(*map(self._interfaces.__getitem__, self._sort_by_place(pair)))
             for pair in self._judged_at
         )
         return {
@@ -208,10 +208,10 @@ class TwinWatch:
         return True
 
     def _pairs_of(self, indexes: Iterable[int]) -> Iterator[_Pair]:
-        pairs = combinations(islice(self._sorted(indexes), MAX_COMPARED), 2)
+        pairs = combinations(islice(self._sort_by_place(indexes), MAX_COMPARED), 2)
         return (frozenset(pair) for pair in pairs if self._are_compared(*pair))
 
-    def _sorted(self, indexes: Iterable[int]) -> list[int]:
+    def _sort_by_place(self, indexes: Iterable[int]) -> list[int]:
         return sorted(indexes, key=self.places.__getitem__)
 
     def _are_twins(self, first: int, second: int) -> bool:

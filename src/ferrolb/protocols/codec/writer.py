@@ -45,7 +45,7 @@ class Writer:
 
     def integer(self, value: int, size: int, *, signed: bool = False) -> None:
         """Write an integer in `size` bytes."""
-        self.put(_encoded(value, size, signed=signed))
+        self.put(_encode_integer(value, size, signed=signed))
 
     def put(self, data: bytes) -> None:
         """Write bytes as they are."""
@@ -63,7 +63,7 @@ class Writer:
         try:
             self.put(bytes(size))
             yield
-            length = _encoded(len(self._buffer) - start - size, size)
+            length = _encode_integer(len(self._buffer) - start - size, size)
         except BaseException:
             del self._buffer[start:]
             raise
@@ -74,7 +74,7 @@ class Writer:
         return bytes(self._buffer)
 
 
-def _encoded(value: int, size: int, *, signed: bool = False) -> bytes:
+def _encode_integer(value: int, size: int, *, signed: bool = False) -> bytes:
     try:
         return value.to_bytes(size, "big", signed=signed)
     except OverflowError as error:

@@ -58,7 +58,7 @@ class FailureDetector:
         """Suspect the members that missed `MISSES` pings, and ping all monitored ones again."""
         self._context.set_timer(BEAT, now + PING_S)
         before, self._misses = self._misses, {}
-        for node in self._watched():
+        for node in self._watched_nodes():
             misses = before.get(node, 0)
             if node.state is MemberState.ALIVE and node.has_answered:
                 if misses < MISSES:
@@ -77,7 +77,7 @@ class FailureDetector:
             self._context.tell(MemberHeard(node.member()))
         return True
 
-    def _watched(self) -> list[Node]:
+    def _watched_nodes(self) -> list[Node]:
         roster = self._roster
         me = roster.find(self._context.name)
         near = [] if me is None else neighbours(me, roster.ring, takes_part=self._is_watcher)

@@ -99,11 +99,11 @@ class Keyring:
         for aead in self._aeads:
             plain = aead.open(nonce, sealed, aad)
             if plain is not None:
-                return _unpadded(plain) if data[0] == _PADDED else plain
+                return _strip_padding(plain) if data[0] == _PADDED else plain
         raise MalformedError(DropReason.UNDECRYPTABLE, "no key fits")
 
 
-def _unpadded(plain: bytes) -> bytes:
+def _strip_padding(plain: bytes) -> bytes:
     size = plain[-1] if plain else 0
     if not 1 <= size <= BLOCK_BYTES or plain[-size:] != bytes([size]) * size:
         raise MalformedError(DropReason.MALFORMED, "bad padding")

@@ -205,7 +205,7 @@ class Lifelines:
         proof = decode_proof(
             line.received, context.keyring, sender=line.node.name, receiver=context.name
         )
-        if proof is not None and _answers(proof, line):
+        if proof is not None and _answers_challenge(proof, line):
             self._establish(stream, proof, now)
         else:
             self._replace(stream, now)
@@ -264,7 +264,7 @@ class Lifelines:
             self._close(stream, now)
 
     def _review(self, now: float) -> None:
-        wanted, find = self._wanted(), self._roster.find
+        wanted, find = self._neighbours_to_dial(), self._roster.find
         for stream, line in tuple(self._lines.items()):
             if line.is_outgoing and line.node not in wanted:
                 self._close(stream, now)
@@ -281,7 +281,7 @@ class Lifelines:
         if retries:
             self._context.set_timer(_RETRY, min(retries))
 
-    def _wanted(self) -> list[Node]:
+    def _neighbours_to_dial(self) -> list[Node]:
         """Return the ring neighbours to which this member opens crash-detection connections."""
         me = self._roster.find(self._context.name)
         if me is None or self._context.is_leaving:
@@ -347,5 +347,5 @@ class Lifelines:
         return self._context.random.randrange(256**TOKEN_BYTES).to_bytes(TOKEN_BYTES)
 
 
-def _answers(proof: Proof, line: _Line) -> bool:
+def _answers_challenge(proof: Proof, line: _Line) -> bool:
     return line.peer is None and proof.response == line.challenge

@@ -274,7 +274,7 @@ class Membership:
 
     def on_datagram(self, data: bytes, source: SocketAddress, *, now: float) -> list[Event]:
         """Process a received datagram, even a malformed one, and return the events."""
-        content = self._decrypted(data)
+        content = self._decrypt(data)
         if content is not None:
             opened = OpenedDatagram(content)
             if opened.drops:
@@ -337,7 +337,7 @@ class Membership:
         self._streams.on_closed(stream, now=now)
         return self._finish_call(now=now)
 
-    def _decrypted(self, data: bytes) -> bytes | None:
+    def _decrypt(self, data: bytes) -> bytes | None:
         context = self._context
         if context.keyring is None:
             return data

@@ -345,7 +345,7 @@ def _integer(fields: _Fields, name: bytes, maximum: int) -> int:
     return value
 
 
-def _raw(fields: _Fields, name: bytes, maximum: int) -> bytes:
+def _bytes_field(fields: _Fields, name: bytes, maximum: int) -> bytes:
     value = fields.get(name)
     if value is None:
         return b""
@@ -358,7 +358,7 @@ def _raw(fields: _Fields, name: bytes, maximum: int) -> bytes:
 
 def _text(fields: _Fields, name: bytes, maximum: int = NAME_MAX_BYTES) -> str:
     try:
-        return _raw(fields, name, maximum).decode()
+        return _bytes_field(fields, name, maximum).decode()
     except UnicodeDecodeError as error:
         raise MalformedError(DropReason.MALFORMED, f"{name!r} is not UTF-8") from error
 
@@ -393,11 +393,11 @@ def _ip(packed: bytes) -> IPAddress:
 
 
 def _address(fields: _Fields, ip: bytes, port: bytes) -> SocketAddress:
-    return SocketAddress(_ip(_raw(fields, ip, 16)), _integer(fields, port, _U16_MAX))
+    return SocketAddress(_ip(_bytes_field(fields, ip, 16)), _integer(fields, port, _U16_MAX))
 
 
 def _source(fields: _Fields) -> SocketAddress | None:
-    if not _raw(fields, b"SourceAddr", 16) or not _integer(fields, b"SourcePort", _U16_MAX):
+    if not _bytes_field(fields, b"SourceAddr", 16) or not _integer(fields, b"SourcePort", _U16_MAX):
         return None
     return _address(fields, b"SourceAddr", b"SourcePort")
 
@@ -423,7 +423,7 @@ def _decode_indirect_ping(fields: _Fields) -> IndirectPing:
 
 
 def _decode_ack(fields: _Fields) -> Ack:
-    payload = None if fields.get(b"Payload") is None else _raw(fields, b"Payload", _U16_MAX)
+    payload = None if fields.get(b"Payload") is None else _bytes_field(fields, b"Payload", _U16_MAX)
     return Ack(sequence=_integer(fields, b"SeqNo", _U32_MAX), payload=payload)
 
 
@@ -448,8 +448,8 @@ def _decode_alive(fields: _Fields) -> Alive:
         incarnation=_integer(fields, b"Incarnation", INCARNATION_MAX),
         node=_node(fields, b"Node"),
         address=_address(fields, b"Addr", b"Port"),
-        meta=_raw(fields, b"Meta", META_MAX_BYTES),
-        versions=_raw(fields, b"Vsn", NAME_MAX_BYTES),
+        meta=_bytes_field(fields, b"Meta", META_MAX_BYTES),
+        versions=_bytes_field(fields, b"Vsn", NAME_MAX_BYTES),
     )
 
 
@@ -458,9 +458,9 @@ def _decode_entry(fields: _Fields) -> Entry:
         name=_node(fields, b"Name"),
         address=_address(fields, b"Addr", b"Port"),
         incarnation=_integer(fields, b"Incarnation", INCARNATION_MAX),
-        meta=_raw(fields, b"Meta", META_MAX_BYTES),
+        meta=_bytes_field(fields, b"Meta", META_MAX_BYTES),
         state=_integer(fields, b"State", _U16_MAX),
-        versions=_raw(fields, b"Vsn", NAME_MAX_BYTES),
+        versions=_bytes_field(fields, b"Vsn", NAME_MAX_BYTES),
     )
 
 

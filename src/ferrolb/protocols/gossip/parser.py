@@ -66,7 +66,7 @@ class StreamParser:
         if self._reading is None:
             self._buffer += data
             if len(self._buffer) >= self._needed:
-                self._reading = self._whole()
+                self._reading = self._read_message()
         if self._reading is None:
             return None
         try:
@@ -77,19 +77,21 @@ class StreamParser:
         self.is_busy = True
         return None
 
-    def _whole(self) -> Parts[StreamMessage] | None:
+    def _read_message(self) -> Parts[StreamMessage] | None:
         """Return a generator that decodes the message; None while bytes are missing."""
         kind = self._buffer[0]
         if kind == MessageType.ENCRYPT:
-            return self._sealed()
+            return self._read_encrypted()
         if not self._accepts_plain:
             raise MalformedError(DropReason.PLAINTEXT, "not encrypted")
-        reading = self._packed() if kind == MessageType.COMPRESS else self._plain()
+        reading = (
+            self._read_compressed() if kind == MessageType.COMPRESS else self._read_plaintext()
+        )
         if reading is None and len(self._buffer) > PLAIN_STREAM_MAX_BYTES:
             raise MalformedError(DropReason.TOO_LARGE, "no message within the limit")
         return reading
 
-    def _sealed(self) -> Parts[StreamMessage] | None:
+    def _read_encrypted(self) -> Parts[StreamMessage] | None:
         if self._keyring is None:
             raise MalformedError(DropReason.UNDECRYPTABLE, "encrypted, and there is no key")
         self._needed = FRAME_HEAD_BYTES
@@ -104,9 +106,11 @@ class StreamParser:
             return None
         content = self._keyring.open(bytes(self._buffer[FRAME_HEAD_BYTES : self._needed]), head)
         is_packed = content[:1] == bytes([MessageType.COMPRESS])
-        return _unpacking(Reader(content, 1)) if is_packed else decoding(Reader(content))
+        return (
+            _decompress_and_decode(Reader(content, 1)) if is_packed else decoding(Reader(content))
+        )
 
-    def _packed(self) -> Parts[StreamMessage] | None:
+    def _read_compressed(self) -> Parts[StreamMessage] | None:
         head = Reader(bytes(self._buffer[:_COMPRESS_HEAD_BYTES]), 1)
         try:
             self._needed = read_raw_size(head, b"Buf") + head.position
@@ -118,9 +122,9 @@ class StreamParser:
             raise MalformedError(DropReason.TOO_LARGE, f"{self._needed} bytes compressed")
         if len(self._buffer) < self._needed:
             return None
-        return _unpacking(Reader(bytes(self._buffer[: self._needed]), 1))
+        return _decompress_and_decode(Reader(bytes(self._buffer[: self._needed]), 1))
 
-    def _plain(self) -> Parts[StreamMessage] | None:
+    def _read_plaintext(self) -> Parts[StreamMessage] | None:
         tail = Reader(bytes(self._buffer[self._at :]))
         start = self._at
         try:
@@ -144,6 +148,6 @@ class StreamParser:
         return decoding(Reader(bytes(self._buffer)))
 
 
-def _unpacking(packed: Reader) -> Parts[StreamMessage]:
+def _decompress_and_decode(packed: Reader) -> Parts[StreamMessage]:
     content = yield from decompressing(packed, INFLATED_STREAM_MAX_BYTES)
     return (yield from decoding(Reader(content)))

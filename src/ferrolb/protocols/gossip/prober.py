@@ -183,13 +183,13 @@ class Prober:
         """
         self._is_newcomers_turn = not self._is_newcomers_turn
         newcomer = self._newcomer() if self._is_newcomers_turn else None
-        return newcomer or self._next_proven(now=now) or self._newcomer()
+        return newcomer or self._next_proven_node(now=now) or self._newcomer()
 
     def _newcomer(self) -> Node | None:
         found = self._roster.choose(1, lambda node: not (node.has_answered or node.state.is_gone))
         return found[0] if found else None
 
-    def _next_proven(self, *, now: float) -> Node | None:
+    def _next_proven_node(self, *, now: float) -> Node | None:
         """Return the next member in the probe order that has answered before.
 
         At the end of the order it starts over at once. HashiCorp's memberlist skips a probe there,

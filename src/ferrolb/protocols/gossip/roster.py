@@ -119,7 +119,7 @@ class Roster:
     @property
     def denial(self) -> bytes:
         """This member's encoded alive message, which refutes a suspicion."""
-        return encode_message(_alive(self._nodes[self._context.name]))
+        return encode_message(_alive_message(self._nodes[self._context.name]))
 
     @property
     def order(self) -> Sequence[Node]:
@@ -245,7 +245,7 @@ class Roster:
 
     def on_suspect(self, suspect: Suspect, *, now: float) -> None:
         """Record that a member is suspected."""
-        node = self._accused(suspect)
+        node = self._accused_node(suspect)
         if node is None:
             return
         if node.suspicion is not None:
@@ -265,7 +265,7 @@ class Roster:
 
     def on_dead(self, dead: Dead, *, now: float) -> None:
         """Record that a member is gone."""
-        node = self._accused(dead)
+        node = self._accused_node(dead)
         if node is None or node.state.is_gone:
             return
         is_own = node.name == self._context.name
@@ -358,7 +358,7 @@ class Roster:
         self._broadcast_self(node)
 
     def _broadcast_self(self, node: Node) -> None:
-        self._broadcast(node.name, _alive(node))
+        self._broadcast(node.name, _alive_message(node))
 
     def _revive(self, node: Node, alive: Alive, *, now: float) -> None:
         self._end_suspicion(node)
@@ -381,7 +381,7 @@ class Roster:
             self._addresses[address] += 1
             node.address, node.has_answered = address, False
 
-    def _accused(self, accusation: Suspect | Dead) -> Node | None:
+    def _accused_node(self, accusation: Suspect | Dead) -> Node | None:
         node = self._nodes.get(accusation.node)
         if node is None:
             self._drop(DropReason.UNKNOWN_NODE)
@@ -463,7 +463,7 @@ class Roster:
         self._context.drops[reason] += 1
 
 
-def _alive(node: Node) -> Alive:
+def _alive_message(node: Node) -> Alive:
     return Alive(
         incarnation=node.incarnation,
         node=node.name,

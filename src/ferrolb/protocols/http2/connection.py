@@ -252,7 +252,7 @@ class ClientConnection:
         state.unread_bytes += len(body)
         if state.unread_bytes > STREAM_WINDOW_BYTES:
             raise Http2Error("more data than there is room for")
-        data = _unpadded(body, flags)
+        data = _strip_padding(body, flags)
         if len(data) < len(body):
             self.on_read(stream, len(body) - len(data))
         if data:
@@ -262,7 +262,7 @@ class ClientConnection:
 
     def _on_headers(self, flags: int, stream: int, body: bytes, events: list[Event]) -> None:
         if self._headers is None:
-            block = _unpadded(body, flags)
+            block = _strip_padding(body, flags)
             if flags & PRIORITY:
                 block = block[5:]
         else:
@@ -339,7 +339,7 @@ class ClientConnection:
         self._outgoing.append(_HEAD.pack(size >> 16, size & 0xFFFF, kind, flags, stream) + body)
 
 
-def _unpadded(body: bytes, flags: int) -> bytes:
+def _strip_padding(body: bytes, flags: int) -> bytes:
     if not flags & PADDED:
         return body
     reader = Reader(body)

@@ -307,7 +307,8 @@ class Assigner:
         obj = self.watches.services.get(key)
         if obj is None:
             return Urgency.DELETED
-        annotated, service_key = obj.metadata.annotations, ServiceKey(*key)
+        annotated = obj.metadata.annotations
+        service_key = ServiceKey(*key)
         if self._engine.has_open_request(service_key):
             return Urgency.ASKS_FOR_ADDRESS
         return Urgency.of(

@@ -79,7 +79,8 @@ class DecisionLogger:
             self._log.add("controller", state="started")
             return
         for name in sorted({*before.pools, *before.invalid, *pools.pools, *pools.invalid}):
-            pool, is_invalid = pools.pools.get(name), name in pools.invalid
+            pool = pools.pools.get(name)
+            is_invalid = name in pools.invalid
             if (pool, is_invalid) == (before.pools.get(name), name in before.invalid):
                 continue
             if pool is None or is_invalid:
@@ -98,7 +99,8 @@ class DecisionLogger:
         service = service_from(change.old)
         if not service.allocated_from and service.ingress:
             return
-        ips, pool = addresses_of(service), service.allocated_from
+        ips = addresses_of(service)
+        pool = service.allocated_from
         fields: dict[str, object] = {"kind": "address", "reason": reason, "pool": pool}
         if reason != "serviceDeleted":
             fields |= {
@@ -152,9 +154,11 @@ def _describe(
     holders: list[Service],
     former: tuple[IPAddress, ...],
 ) -> dict[str, object]:
-    verdict, claim = outcome.verdict, claim_of(service)
+    verdict = outcome.verdict
+    claim = claim_of(service)
     requested = address_request_of(service, pools)
-    before, reason = addresses_of(service), reason_of(verdict)
+    before = addresses_of(service)
+    reason = reason_of(verdict)
     loss = next((event.message for event in outcome.events if event.reason in _LOSSES), "")
     fields: dict[str, object] = {
         "kind": "address",
@@ -203,7 +207,8 @@ def _describe(
 
 def _request(service: Service, *, has_terms: bool) -> dict[str, object]:
     """Describe a Service's address request for the log; sharing key and selector as checksums."""
-    requested, claim = address_request_of(service), claim_of(service)
+    requested = address_request_of(service)
+    claim = claim_of(service)
     terms = claim.terms
     return _non_empty_fields(
         family=claim.family.value,

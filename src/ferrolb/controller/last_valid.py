@@ -133,16 +133,15 @@ class LastValidWriter:
             await asyncio.sleep(pause_s)
 
     def _is_outdated(self) -> bool:
-        wanted, stored = self._keeper.saved, self._watches.saved_versions()
+        wanted = self._keeper.saved
+        stored = self._watches.saved_versions()
         return wanted != stored and (wanted != self._written or stored == Saved())
 
     async def _write(self) -> None:
         await self._permit()
-        namespace, cache, saved = (
-            self._watches.namespace,
-            self._watches.last_valid,
-            self._keeper.saved,
-        )
+        namespace = self._watches.namespace
+        cache = self._watches.last_valid
+        saved = self._keeper.saved
         body: JsonObject = {"data": pack(saved, invalid=self._keeper.invalid)}
         if (namespace, LAST_VALID_NAME) in cache:
             await self._client.patch(SECRETS.path(namespace, LAST_VALID_NAME), body)

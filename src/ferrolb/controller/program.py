@@ -189,7 +189,8 @@ class _Controller:
 
         Tasks that must keep running after the term are started in the group `lasting`.
         """
-        assigner, watches = self._assigner, self._assigner.watches
+        assigner = self._assigner
+        watches = self._assigner.watches
 
         def on_return() -> None:
             leadership.hasten()

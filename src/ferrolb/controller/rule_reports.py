@@ -78,7 +78,8 @@ class RuleReports:
         Call this before assigning anything, or they could be reused before their pool's delay ends.
         """
         self._is_leading = True
-        now, wall = clock.now(), datetime.now(UTC)
+        now = clock.now()
+        wall = datetime.now(UTC)
         for state in (self._deleted_state, *contents(self._watches.own_state)):
             self._engine.restore_freed(read_freed(state, wall=wall, now=now), now=now)
 
@@ -101,7 +102,8 @@ class RuleReports:
 
     def remarks(self) -> list[ConfigRemark]:
         """Return a warning for each pool annotation, such as a quota, that Services violate."""
-        self._breaches, namespace = self._engine.breaches(), self._watches.namespace
+        self._breaches = self._engine.breaches()
+        namespace = self._watches.namespace
         issues: dict[ObjectRef, list[Issue]] = {}
         for breach in self._breaches:
             issue = Issue(rule_path(breach.rule), f"annotation {breach.rule}: {breach.text}")
@@ -110,7 +112,8 @@ class RuleReports:
 
     def conditions(self) -> list[Condition]:
         """Return the status condition that lists freed addresses, if a pool delays their reuse."""
-        cooling, now = self._engine.cooling, clock.now()
+        cooling = self._engine.cooling
+        now = clock.now()
         self._changes = cooling.changes
         if not self._has_delays:
             return []
@@ -131,7 +134,8 @@ class RuleReports:
             return
         if new is not None and new.ingress == old.ingress:
             return
-        before, now = service_from(old), clock.now()
+        before = service_from(old)
+        now = clock.now()
         kept = () if new is None else addresses_of(service_from(new))
         lost = (ip for ip in addresses_of(before) if ip not in kept)
         self._engine.restore_freed(

@@ -94,7 +94,8 @@ class ServiceReconciler:
             self._forget(service_key)
             return None
         now = clock.now()
-        service, shown = service_from(obj), condition_from(obj)
+        service = service_from(obj)
+        shown = condition_from(obj)
         outcome = self._engine.converge(service, now=now, wall=datetime.now(UTC))
         was_waiting = service_key in self._pending
         condition = decide_condition(service, outcome, shown, was_waiting=was_waiting)

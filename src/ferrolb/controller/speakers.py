@@ -43,7 +43,8 @@ class Speakers:
 
     async def look(self) -> bool:
         """List the speakers' Pods once; return whether `are_gone` has changed."""
-        now, before = clock.now(), self.are_gone
+        now = clock.now()
+        before = self.are_gone
         if now < self._ask_at:
             return False
         try:

@@ -86,7 +86,9 @@ class StatusConflicts:
 
         Return the outcome to write now, without repeated events, or else how long to wait.
         """
-        key, need, now = outcome.key, _need(obj, outcome), _now()
+        key = outcome.key
+        need = _need(obj, outcome)
+        now = _now()
         wait_s = self._overwrites.wait_s(key, need, now=now)
         if wait_s:
             return RequeueAfter(wait_s)

@@ -19,7 +19,8 @@ WARN_BEFORE: Final = timedelta(days=30)
 """The alert `FerroLBVipCertificateExpires` has the same bound."""
 
 _RENEW: Final = "renew it (`kubeadm certs renew`, or restart k3s or RKE2)"
-_NOT_YET_VALID, _EXPIRED = 9, 10  # OpenSSL's X509_V_ERR_CERT_*
+_NOT_YET_VALID: Final = 9  # OpenSSL's X509_V_ERR_CERT_*
+_EXPIRED: Final = 10
 
 
 def load_context(options: VipOptions) -> tuple[ssl.SSLContext, str]:
@@ -27,7 +28,8 @@ def load_context(options: VipOptions) -> tuple[ssl.SSLContext, str]:
 
     The context then lacks that file, and still shows whether a server answers.
     """
-    context, flags = None, f"--ca-file {options.ca_file}"
+    context = None
+    flags = f"--ca-file {options.ca_file}"
     try:
         context = new_client_context(options.ca_file.read_bytes())
         if options.client_cert:

@@ -27,8 +27,11 @@ class Clients:
     """Tells the other nodes this one's connections, resets them, and tickles those of others."""
 
     def __init__(self, addresses: Sequence[IPAddress], holder: Holder, peers: Peers) -> None:
-        self._addresses, self._holder, self._peers = addresses, holder, peers
-        self._own, self._queue = OwnList(), TickleQueue()
+        self._addresses = addresses
+        self._holder = holder
+        self._peers = peers
+        self._own = OwnList()
+        self._queue = TickleQueue()
         self._timer = Timer(self.tickle)
         self.warning = ""
         """Why this node cannot tell its connections; empty if it can."""

@@ -103,7 +103,8 @@ class Holder:
         self._addresses = addresses
         self.cluster: Final = ClusterWords(addresses)
         self._is_routed = is_routed
-        self._lifetime_s, self._acted_at = lifetime_s, now
+        self._lifetime_s = lifetime_s
+        self._acted_at = now
         self.held = inherited
         """The virtual IPs that the interface should have; apply them only once `has_started`."""
         self.has_let_go = False
@@ -133,7 +134,8 @@ class Holder:
         self._service = Service(key=_KEY, ingress=tuple(Ingress(ip=ip) for ip in addresses))
         entries = tuple(AddressEntry(text=str(ip), prefixes=(ip_network(ip),)) for ip in addresses)
         self._pools = PoolSet(pools={_POOL: Pool(name=_POOL, entries=entries)})
-        self._checks, self._metadata = Checks(), b""
+        self._checks = Checks()
+        self._metadata = b""
         self._is_muted = False
         self._last_checks: LastChecks | None = None
         self._decide_at = inf
@@ -207,7 +209,8 @@ class Holder:
         Send them only after the interface's virtual IPs have been changed to match `held`.
         """
         if now > self._acted_at + self._lifetime_s:
-            self._yields_until, self._decide_at = now + HANDOVER_S, now
+            self._yields_until = now + HANDOVER_S
+            self._decide_at = now
         self._acted_at = now
         to_send = self._run_machine(now)
         if self.machine.has_records and not self.has_started:
@@ -232,7 +235,8 @@ class Holder:
         words = (*self._checks.state.value, *self.cluster.own, _HOLDS if self.held else "")
         metadata = " ".join(words).encode()
         if metadata != self._metadata:
-            self._metadata, self._decide_at = metadata, now
+            self._metadata = metadata
+            self._decide_at = now
             self.machine.own_facts.set_metadata(metadata)
         to_send: list[Send | Probe] = []
         for action in self.machine.take_actions(now=now):
@@ -243,7 +247,8 @@ class Holder:
                     for ip in addresses:
                         self.announcer.insist(ip, now=now)
                 case Mute(interfaces):
-                    self._is_muted, self._decide_at = bool(interfaces), now
+                    self._is_muted = bool(interfaces)
+                    self._decide_at = now
                 case Decide() | ReadMetadata():
                     self._decide_at = now
                 case _:
@@ -258,7 +263,8 @@ class Holder:
         decision = self.machine.services.decide(
             _KEY, self._service, endpoints, self._view(), now=now
         )
-        self.occupied, self._decide_at = decision.occupied, decision.recheck_at or inf
+        self.occupied = decision.occupied
+        self._decide_at = decision.recheck_at or inf
         held: tuple[IPAddress, ...] = ()
         has_consented = self.machine.services.has_consented(_KEY)
         if not isinstance(decision, Announce):
@@ -275,7 +281,8 @@ class Holder:
         self.has_let_go = not held and (has_consented or self.owner not in (None, self.node))
 
     def _view(self) -> View:
-        facts, owner = self.machine.facts, self.owner
+        facts = self.machine.facts
+        owner = self.owner
         fit = self._fit_nodes()
         nodes = {
             name: Node(
@@ -313,7 +320,8 @@ class Holder:
         servers = {*map(self.server_of, present)}
         best = [node for node in present if servers.isdisjoint(self.server_of(node).successors)]
         keepers = [*filter(self.holds, present)] or best[:1]
-        server, is_best = self.server_of(self.node), self.node in best
+        server = self.server_of(self.node)
+        is_best = self.node in best
         is_fit = server in (Server.READY, Server.SLOW) or (bool(self.held) and server.may_keep)
         self.has_let_go = not (is_fit or (is_best and self.node in keepers))
         self.held = () if self.has_let_go else self._addresses

@@ -66,11 +66,13 @@ class VipInterface:
             address for address in interface.preferred() if address.network in interface.subnets
         )
         if any(address.version in self._versions for address in own):
-            self.own, self.own_until = own, inf
+            self.own = own
+            self.own_until = inf
         elif self.own and now < self.own_until:
             self.own_until = min(self.own_until, now + self._options.failover_s / 3)
         else:
-            self.own, self.own_until = (), inf
+            self.own = ()
+            self.own_until = inf
 
     def write(self, held: Collection[IPAddress]) -> None:
         """Add or renew these virtual IPs, and remove the other ones."""
@@ -123,7 +125,8 @@ def _is_alone_in_subnet(ip: IPAddress, interface: KernelInterface) -> bool:
 def _choose_interface(
     options: VipOptions, interfaces: Collection[KernelInterface]
 ) -> KernelInterface:
-    ip, name = options.addresses[0], options.interface or ("lo" if options.bgp_peers else None)
+    ip = options.addresses[0]
+    name = options.interface or ("lo" if options.bgp_peers else None)
     for interface in interfaces:
         if interface.name == name if name else any(ip in subnet for subnet in interface.subnets):
             return interface

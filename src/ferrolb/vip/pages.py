@@ -34,7 +34,8 @@ def pages(
 
     `problems` keep this node from serving; `warnings` do not, and only the status has them.
     """
-    registry, nodes = new_registry(), peers.configured
+    registry = new_registry()
+    nodes = peers.configured
 
     def gauge(name: str, text: str, value: Callable[[], float]) -> None:
         Gauge(name, text, ["ip"], registry=registry).labels(addresses[0]).set_function(value)

@@ -87,7 +87,8 @@ class Peers:
         key: Keyring,
         act: Callable[[], None],
     ) -> None:
-        self._holder, self._act = holder, act
+        self._holder = holder
+        self._act = act
         self.connections: Final = PeerLists()
         """The TCP connections that the other members have told."""
         self.port = options.gossip_port
@@ -197,7 +198,8 @@ class Peers:
             self._holder.machine.on_datagram(data, now=now())
 
     def _follow_members(self) -> None:
-        speakers, self._foreign = {}, {}
+        speakers = {}
+        self._foreign = {}
         for member in self._membership.members:
             if member.state is MemberState.ALIVE:
                 self._with_other_key.discard(member.name)

@@ -82,7 +82,8 @@ async def run_vip(options: VipOptions) -> None:
 
 class _Program:
     def __init__(self, options: VipOptions, monitor: InterfaceMonitor, key: Keyring) -> None:
-        self._options, self._monitor = options, monitor
+        self._options = options
+        self._monitor = monitor
         self._interface = interface = VipInterface(options, monitor.by_index.values())
         own = interface.node_address
         self._holder = holder = Holder(
@@ -106,7 +107,8 @@ class _Program:
         self._routers = [
             Router(options, ip, node=holder.node, monitor=monitor) for ip in options.bgp_peers
         ]
-        self._timer, self._interface_timer = Timer(self._act), Timer(self.follow_interfaces)
+        self._timer = Timer(self._act)
+        self._interface_timer = Timer(self.follow_interfaces)
         self._started = asyncio.Event()
         self._held: tuple[IPAddress, ...] | None = None
         self._has_let_go = False
@@ -156,7 +158,8 @@ class _Program:
         self._clients.close()
 
     def follow_interfaces(self) -> None:
-        interface, before = self._interface, self._interface.kernel
+        interface = self._interface
+        before = self._interface.kernel
         interface.follow(self._monitor.by_index.values(), now=now())
         self._interface_timer.set(interface.own_until if interface.own_until < inf else None)
         matching = {n: one for n, one in self._monitor.by_index.items() if one is interface.kernel}
@@ -213,7 +216,8 @@ class _Program:
         for router in self._routers:
             group.create_task(router.session.run(), name="bgp")
         logged: list[str] = []
-        interface, was_refused = self._interface, False
+        interface = self._interface
+        was_refused = False
         while True:
             await asyncio.sleep(RENEW_S)
             self._act()
@@ -278,7 +282,8 @@ class _Program:
 
     def _problems(self) -> list[str]:
         """Return why this node cannot serve the API server's virtual IP."""
-        holder, name = self._holder, self._interface.kernel.name
+        holder = self._holder
+        name = self._interface.kernel.name
         if not holder.has_started:
             return ["waiting for the other nodes"]
         found = [self._server_problem] if self._server_problem else []

@@ -117,7 +117,8 @@ class _Client:
     def close(self) -> None:
         if self._streams:
             self._streams[1].transport.abort()
-        self._streams, self._http = None, h11.Connection(h11.CLIENT)
+        self._streams = None
+        self._http = h11.Connection(h11.CLIENT)
 
     async def ask(self) -> Result:
         result = _timeout_result(self._options)
@@ -161,7 +162,9 @@ class _Client:
         return _check_listeners(options) or result
 
     async def _request(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> Result:
-        http, status, body = self._http, 0, b""
+        http = self._http
+        status = 0
+        body = b""
         writer.write(http.send(self._get) + http.send(h11.EndOfMessage()))
         while not isinstance(event := http.next_event(), h11.EndOfMessage):
             if event is h11.NEED_DATA:

@@ -42,7 +42,8 @@ class Router:
     def __init__(
         self, options: VipOptions, address: IPAddress, *, node: NodeName, monitor: InterfaceMonitor
     ) -> None:
-        self._addresses, self._monitor = options.addresses, monitor
+        self._addresses = options.addresses
+        self._monitor = monitor
         self.failure = "no answer"
         """Why the BGP session cannot carry routes; empty if it can."""
         versions = {ip.version for ip in options.addresses}

@@ -118,7 +118,8 @@ class Checks:
         if check is not Check.LATE:
             self._unchecked_since = min(self._unchecked_since, now) if is_unchecked else inf
         if is_unchecked and now >= self._unchecked_since + STEADY_S:
-            self.state, self._failing_since = Server.UNCHECKED, inf
+            self.state = Server.UNCHECKED
+            self._failing_since = inf
         else:  # a starting server refuses anonymous requests for a moment
             self._judge(Check.FAILED if is_unchecked else check, now)
 

@@ -137,7 +137,8 @@ class Candidate:
         refused_s = retry_s = self._election.retry_s
         while True:
             self._wake.clear()
-            wait_s, began_at = retry_s, clock.now()
+            wait_s = retry_s
+            began_at = clock.now()
             try:
                 async with timeout(self._election.deadline_s):
                     await self._step()
@@ -177,7 +178,8 @@ class Candidate:
         self.term.on_renewed()
 
     def _renewal(self, term: Term) -> LeaseRecord | None:
-        election, in_flight = self._election, term.in_flight()
+        election = self._election
+        in_flight = term.in_flight()
         is_outdated = election.record is not None and election.record.in_flight != in_flight
         is_due = self._is_wanted or clock.now() >= election.next_deadline()
         return election.renew(in_flight) if is_due or (is_outdated and self._is_on_demand) else None
@@ -196,7 +198,8 @@ class Candidate:
         """Write the Lease. If another client wrote first, read it again and return False."""
         self._is_known = False
         self._on_write()
-        sent_at, before = clock.now(), self._election.record
+        sent_at = clock.now()
+        before = self._election.record
         try:
             written = await self.store.write(proposal)
         except (AlreadyExistsError, ConflictError, NotFoundError):

@@ -80,7 +80,8 @@ class Leadership:
         self._recorder = recorder
         self._rights = rights
         self._log = get_logger(identity=identity)
-        name, duration_s = lease_name(options.lb_class), options.lease_duration_s
+        name = lease_name(options.lb_class)
+        duration_s = options.lease_duration_s
         lease = LeaseStore(client, LEASES, namespace=options.namespace, name=name)
         secret = LeaseStore(client, SECRETS, namespace=options.namespace, name=name)
         self._lease = Candidate(lease, identity, duration_s=duration_s, on_step=self._update)

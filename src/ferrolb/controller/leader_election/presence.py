@@ -24,7 +24,8 @@ def hold_identity(pod_name: str) -> Iterator[str]:
 
     Within the block a Unix socket is bound, by which `has_ended` sees that the process lives.
     """
-    name, process = pod_name or socket.gethostname(), secrets.token_hex(4)
+    name = pod_name or socket.gethostname()
+    process = secrets.token_hex(4)
     with ExitStack() as stack:
         try:
             identity = f"{name}_{_network_namespace()}-{process}"

@@ -68,7 +68,8 @@ class Term:
         A write of ours that seemed to fail may still be applied until its Service changes. The
         cache `services` is kept to detect that change.
         """
-        self._is_fenced, self._services = True, services
+        self._is_fenced = True
+        self._services = services
 
     def start_over(self) -> None:
         """Prepare to restart address assignment within the same term as leader.
@@ -77,7 +78,8 @@ class Term:
         writes fail with a conflict, as it does after a change of leader.
         """
         self.inherited = self.in_flight()
-        self._is_fenced, self._services = False, Cache()
+        self._is_fenced = False
+        self._services = Cache()
 
     def on_renewed(self) -> None:
         """Wake the Service writes that wait for a renewal of the Lease."""

@@ -58,7 +58,8 @@ def _response(body: Json) -> JsonObject:
     request = object_at(body).get("request")
     if not isinstance(request, dict):
         return _outcome("", "the body is no ConversionReview with a request")
-    uid, version = request.get("uid"), request.get("desiredAPIVersion")
+    uid = request.get("uid")
+    version = request.get("desiredAPIVersion")
     uid = uid if isinstance(uid, str) else ""
     objects = request.get("objects")
     if not isinstance(version, str) or not isinstance(objects, list):
@@ -76,7 +77,8 @@ def _convert(raw: Json, version: str) -> JsonObject | str:
     """Return the object converted to `version`, or an error message."""
     if not isinstance(raw, dict):
         return "must be an object"
-    kind, old = raw.get("kind"), raw.get("apiVersion")
+    kind = raw.get("kind")
+    old = raw.get("apiVersion")
     known = _VERSIONS.get(kind) if isinstance(kind, str) else None
     if known is None:
         return f"no kind that is converted: {kind!r}"

@@ -80,7 +80,8 @@ def read_review(body: Json) -> Review | BadReview:
     request = object_at(body).get("request")
     if not isinstance(request, dict):
         return BadReview("the body is no AdmissionReview with a request")
-    uid, operation = request.get("uid"), request.get("operation")
+    uid = request.get("uid")
+    operation = request.get("operation")
     if not isinstance(uid, str) or not uid:
         return BadReview("request.uid: must be a string that is not empty")
     if not isinstance(operation, str) or not operation:

@@ -178,11 +178,13 @@ def _possibly_reserved_addresses(
 
 
 def _own_request(service: Service, pools: PoolSet | None, *, is_patient: bool) -> AddressRequest:
-    request, annotated = _metallb_request(service), service.annotations
+    request = _metallb_request(service)
+    annotated = service.annotations
     has_ours = ADDRESS_COUNT_ANNOTATION in annotated or ADDRESSES_ANNOTATION in annotated
     if not (has_ours or service.external_ips):
         return request
-    count, listed = _read_count(service), _read_addresses(service)
+    count = _read_count(service)
+    listed = _read_addresses(service)
     if isinstance(count, str):
         return _invalid_request(request, ADDRESS_COUNT_ANNOTATION, count)
     if isinstance(listed, str):
@@ -273,7 +275,8 @@ def explain_address_request(service: Service, error: str) -> str:
     The text names the annotation with the prefix that the user wrote.
     """
     name = service.annotation_name(Annotation.LOAD_BALANCER_IPS)
-    listed, single = service.annotation(Annotation.LOAD_BALANCER_IPS), service.load_balancer_ip
+    listed = service.annotation(Annotation.LOAD_BALANCER_IPS)
+    single = service.load_balancer_ip
     if listed and single:
         cause = "remove spec.loadBalancerIP"
     elif listed:

@@ -46,7 +46,8 @@ class RequestAllocator:
 
         The Service gets at most one address of each family; a refusal changes nothing.
         """
-        claim, requested = self.request.claim, self.request.requested
+        claim = self.request.claim
+        requested = self.request.requested
         if claim.family == Family.UNKNOWN:
             text = events.family_error(self.request.service.cluster_ips)
             return None, Refused(Reason.FAMILY_MISMATCH, text)
@@ -62,7 +63,8 @@ class RequestAllocator:
         return AddressRule.ANY_POOL, self.allocator.allocate(claim, room_for=requested.count)
 
     def _allocate_requested(self) -> Assigned | Refused | None:
-        claim, requested = self.request.claim, self.request.requested
+        claim = self.request.claim
+        requested = self.request.requested
         if requested.error:
             return Refused(Reason.BAD_REQUEST, requested.error)
         if not requested.ips:
@@ -86,8 +88,10 @@ class RequestAllocator:
 
         It leaves a shared address only if the other Services do so too.
         """
-        claim, allocator = self.request.claim, self.allocator
-        reserved, held = self.request.requested.reserved, allocator.allocations[claim.key].ips
+        claim = self.request.claim
+        allocator = self.allocator
+        reserved = self.request.requested.reserved
+        held = allocator.allocations[claim.key].ips
         spare = [ip for ip in held if ip not in reserved and self._do_sharers_move(ip)]
         with ExitStack() as stack:
             for ip in spare:
@@ -146,14 +150,14 @@ class RequestAllocator:
 
         Return None if it stays: no pool has both, or a request or reservation binds it to its pool.
         """
-        request, claim, requested = self.request, self.request.claim, self.request.requested
+        request = self.request
+        claim = self.request.claim
+        requested = self.request.requested
         is_bound = requested.ips or requested.reserved or requested.pool in self.pools.pools
         if is_bound or requested.error or not request.is_prefer_dual:
             return None
-        held, version = (
-            self.allocator.allocations[claim.key],
-            6 if claim.primary == Family.IPV6 else 4,
-        )
+        held = self.allocator.allocations[claim.key]
+        version = 6 if claim.primary == Family.IPV6 else 4
         pool = self.allocator.pool_covering(held.ips[0])
         shown = addresses_in(request.status) if request.service.allocated_from else ()
         has_lost = any(ip.version == version and self.allocator.is_uncovered([ip]) for ip in shown)
@@ -164,7 +168,8 @@ class RequestAllocator:
         return given if isinstance(given, Assigned) else None
 
     def _allocate_from_named_pool(self) -> Assigned | Refused | None:
-        claim, requested = self.request.claim, self.request.requested
+        claim = self.request.claim
+        requested = self.request.requested
         if requested.pool is None or not self.pools.exists(requested.pool):
             return None
         if requested.pool in self.pools.pools:
@@ -187,7 +192,8 @@ class RequestAllocator:
 
         A PreferDualStack Service is exempt.
         """
-        request, ips = self.request, self.request.requested.ips
+        request = self.request
+        ips = self.request.requested.ips
         is_right = not ips or request.is_prefer_dual or families_of(ips) == request.claim.family
         return None if is_right else self.family_mismatch(ips)
 
@@ -212,7 +218,8 @@ class RequestAllocator:
 
     def refusal_of(self, ips: Sequence[IPAddress]) -> Refused | None:
         """Return why these addresses, at most one per family, cannot be assigned; else None."""
-        claim, requested = self.request.claim, self.request.requested
+        claim = self.request.claim
+        requested = self.request.requested
         new = [ip for ip in ips if ip not in self.request.status]
         pool = self.allocator.reservation_conflict(claim.key, new) or self.allocator.check(
             claim, ips
@@ -239,7 +246,8 @@ class RequestAllocator:
 
     def is_unused(self, ip: IPAddress) -> bool:
         """Return whether the address is free of others' earmarks and of uses like a Node's IP."""
-        key, allocator = self.request.claim.key, self.allocator
+        key = self.request.claim.key
+        allocator = self.allocator
         return not (allocator.rightful_uses(key, ip) or allocator.is_earmarked_for_others(key, ip))
 
     def _is_unclaimed(self, ip: IPAddress) -> bool:
@@ -268,7 +276,9 @@ class RequestAllocator:
 
     def _allocate_former(self) -> Assigned | None:
         """Give a deleted and recreated Service its former addresses, if still free and allowed."""
-        claim, requested, former = self.request.claim, self.request.requested, self.situation.former
+        claim = self.request.claim
+        requested = self.request.requested
+        former = self.situation.former
         if former:
             wanted = self.request.still_wanted(former)
             former = _first_ip_per_family([ip for ip in wanted if self.refusal_of([ip]) is None])

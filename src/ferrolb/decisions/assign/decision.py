@@ -130,7 +130,8 @@ class Pass:
         that another Service holds validly is left out (C-19), unless both Services have the same
         sharing key (`allow-shared-ip`).
         """
-        request, unmet = self._request, self._unmet_condition()
+        request = self._request
+        unmet = self._unmet_condition()
         is_foreign = unmet is Reason.NO_POOLS and request.service.allocated_from is None
         if unmet not in (None, Reason.NO_POOLS) or is_foreign:
             return
@@ -192,7 +193,8 @@ class Pass:
         return self._decision(reason, note.message)
 
     def _decide_without_pools(self) -> Decision:
-        key, status = self._request.claim.key, self._request.status
+        key = self._request.claim.key
+        status = self._request.status
         if self._validator.is_status_foreign():
             self._allocator.unassign(key)
             return self._decision(Reason.NO_POOLS, "", is_untouched=True)
@@ -234,7 +236,8 @@ class Pass:
 
     def _candidates(self) -> Iterable[tuple[IPAddress, ...]]:
         """Return the sets of addresses that the Service might keep, the preferred one first."""
-        status, held = self._wanted_status_ips(), self._wanted_ips(self._held_ips())
+        status = self._wanted_status_ips()
+        held = self._wanted_ips(self._held_ips())
         if set(held) == set(status):
             return [status]
         # if it holds more, the status does not show all of it yet, or no more
@@ -250,7 +253,8 @@ class Pass:
         replace` removes that, they also do if they fit the Service's IP families. Otherwise only
         those count that lie in a pool and are unused.
         """
-        request, ips = self._request, addresses_in(self._request.status)
+        request = self._request
+        ips = addresses_in(self._request.status)
         if request.service.allocated_from or request.may_hold_family_of(request.status):
             return ips
         return tuple(
@@ -298,7 +302,8 @@ class Pass:
         If the Service requires both IP families and the allowed addresses cover just one, it keeps
         them only if their pool can supply an address of the missing family.
         """
-        request, filler = self._request, Filler(self._request_allocator)
+        request = self._request
+        filler = Filler(self._request_allocator)
         for ips in self._validator.legal_parts((*self._own_status_ips(), *self._held_ips())):
             is_enough = request.may_hold_family_of(ips)
             # another balancer's status stays, so a failed attempt would recur in every pass
@@ -322,7 +327,8 @@ class Pass:
         self._waits = Waits(addresses=lacking)
         if (moved := self._request_allocator.move_to_reservation()) is None:
             return None
-        self._rule, self._loss = AddressRule.RESERVED, "another address is now reserved for it"
+        self._rule = AddressRule.RESERVED
+        self._loss = "another address is now reserved for it"
         return self._decide_given(moved)
 
     def _decide_kept(self) -> Decision:
@@ -362,7 +368,8 @@ class Pass:
         request = self._request
         if not request.is_prefer_dual or families_of(self._held_ips()) == Family.DUAL:
             return ()
-        version, filler = other_family(self._held_ips()[0].version), Filler(self._request_allocator)
+        version = other_family(self._held_ips()[0].version)
+        filler = Filler(self._request_allocator)
         extra: Assigned | Refused | None = None
         if filler.has_destined(version) and request.requested.has_room((), version):
             extra = filler.add_other_family()
@@ -403,7 +410,8 @@ class Pass:
     # step 9: give it new ones
 
     def _allocate(self) -> Decision:
-        pools, wanted = self._pools.pools, self._request.requested.pool
+        pools = self._pools.pools
+        wanted = self._request.requested.pool
         if self._pools.is_incomplete and (not pools or (wanted and wanted not in pools)):
             text = events.LOST_POOLS_TEXT
             self._standing_events.append(events.allocation_failed(self._request.claim.key, text))
@@ -413,7 +421,8 @@ class Pass:
             requested = self._request.requested
             text = self._explain_refusal(given, requested.ips or requested.reserved)
             self._standing_events.append(events.allocation_failed(self._request.claim.key, text))
-            self._explanation, self._cause = text, given.cause
+            self._explanation = text
+            self._cause = given.cause
             self._note_outside_pools(given)
             self._waits = waits_after(self._request, [given])
             return self._decision(given.reason, given.text, given.pools)
@@ -438,10 +447,8 @@ class Pass:
         return [ip for ip in ips if self._allocator.is_uncovered([ip])]
 
     def _note_outside_pools(self, refused: Refused) -> None:
-        namespace, ips = (
-            self._situation.namespace,
-            self._ips_outside_pools(self._request.requested.ips),
-        )
+        namespace = self._situation.namespace
+        ips = self._ips_outside_pools(self._request.requested.ips)
         outside = [ip for ip in ips if self._pools.why_withheld([ip]) is None]
         if namespace and outside and refused.reason is Reason.NOT_IN_POOL:
             self._standing_events.append(

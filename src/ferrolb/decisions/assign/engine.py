@@ -357,7 +357,8 @@ class Engine:
     def forget(self, key: ServiceKey, *, now: float = 0.0) -> frozenset[ServiceKey]:
         """Release a deleted Service's addresses; return the Services to reconcile again."""
         self._now = max(self._now, now)
-        held, had = self._allocator.allocations.get(key), self._ips_in_use(key)
+        held = self._allocator.allocations.get(key)
+        had = self._ips_in_use(key)
         manifest = self._manifests.pop(key, None)
         if held is not None:
             self._former.put(key, held.ips, manifest)
@@ -465,7 +466,8 @@ class Engine:
 
     def _holdback_s(self, key: ServiceKey, decision: Decision) -> float | None:
         """Return the seconds until a deleted Service's address opens to this waiting one."""
-        waits, holdbacks = decision.waits, self._allocator.holdbacks
+        waits = decision.waits
+        holdbacks = self._allocator.holdbacks
         for ip in () if waits is NOTHING else holdbacks.against(key):
             if ip in waits.addresses:
                 return holdbacks.end_of(ip) - self._now
@@ -486,7 +488,8 @@ class Engine:
 
     def _ips_in_use(self, key: ServiceKey) -> tuple[IPAddress, ...]:
         """Return the addresses held or still reserved for a Service that its status has shown."""
-        held, unwritten = self._allocator.allocations.get(key), self._unconfirmed.get(key)
+        held = self._allocator.allocations.get(key)
+        unwritten = self._unconfirmed.get(key)
         ips = (*(() if held is None else held.ips), *self._allocator.leaving(key))
         return tuple(ip for ip in ips if ip not in unwritten)
 
@@ -503,7 +506,9 @@ class Engine:
     def _situation_of(
         self, service: Service, wall: datetime | None, *, is_unreported: bool
     ) -> Situation:
-        key, now, delay_s = service.key, self._now, self._takeaway_delay_s
+        key = service.key
+        now = self._now
+        delay_s = self._takeaway_delay_s
         has_changed = self._pools is not None and self._former.has_changed(service, self._pools)
         return Situation(
             is_patient=delay_s > 0 and now < self._provisional_since.get(key, now) + delay_s,

@@ -71,7 +71,8 @@ class Filler:
 
     def _reserved_or_renumbered_ips(self, version: int, *, beside: IPAddress) -> list[IPAddress]:
         """Return the lacking reserved addresses in the pool of `beside`, or else the renumbered."""
-        request, allocator = self.request_allocator.request, self.request_allocator.allocator
+        request = self.request_allocator.request
+        allocator = self.request_allocator.allocator
 
         def lacking(ips: Iterable[IPAddress]) -> list[IPAddress]:
             return [

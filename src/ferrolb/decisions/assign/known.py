@@ -60,7 +60,8 @@ The Service keeps its addresses for the time being, although that pool may be in
 
 def known_after(service: Service, decision: Decision) -> Known:
     """Return what to remember about a Service from this decision until its next reconciliation."""
-    verdict, lack = decision.verdict, decision.verdict.shortfall
+    verdict = decision.verdict
+    lack = decision.verdict.shortfall
     if verdict.reason in (Reason.NOT_LOAD_BALANCER, Reason.NO_CLUSTER_IP):
         return NOTHING_KNOWN
     is_complete = verdict.is_assigned and lack is None and verdict.reason not in AS_MARKED

@@ -44,7 +44,8 @@ class Former:
         self, key: ServiceKey, ips: tuple[IPAddress, ...], manifest: Manifest | None = None
     ) -> None:
         """Remember the addresses of a Service that has been deleted, and its last manifest."""
-        self._ips[key], self._manifests[key] = ips, manifest
+        self._ips[key] = ips
+        self._manifests[key] = manifest
         self._ips.move_to_end(key)
         if len(self._ips) > MAX_FORMER:
             del self._manifests[self._ips.popitem(last=False)[0]]

@@ -43,8 +43,10 @@ class Precedence:
 
     def note(self, service: Service) -> None:
         """Record a Service after its addresses were adopted or decided."""
-        key, allocator = service.key, self._allocator
-        before, held = self._sharers.pop(key, None), allocator.allocations.get(key)
+        key = service.key
+        allocator = self._allocator
+        before = self._sharers.pop(key, None)
+        held = allocator.allocations.get(key)
         if held is None or not (before or service.annotation(Annotation.ALLOW_SHARED_IP)):
             return
         known = before.arrivals if before else {}
@@ -64,7 +66,8 @@ class Precedence:
 
     def displace_for(self, service: Service, pools: PoolSet) -> frozenset[ServiceKey]:
         """Make the addresses of those provisional that must yield to a Service; return them."""
-        key, allocator = service.key, self._allocator
+        key = service.key
+        allocator = self._allocator
         held = allocator.allocations.get(key)
         if held is None or key not in self._sharers or not service.is_load_balancer:
             return frozenset()

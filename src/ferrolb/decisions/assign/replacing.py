@@ -71,7 +71,8 @@ class Replacer:
 
         An address conflicts if a speaker has reported that a host outside the cluster uses it.
         """
-        key, shown = service.key, service.addresses_in_status
+        key = service.key
+        shown = service.addresses_in_status
         if decision.is_requested or not decision.verdict.addresses:
             self.forget(key)
             return decision

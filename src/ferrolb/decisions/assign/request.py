@@ -76,7 +76,8 @@ def request_of(
     is_promised: Callable[[IPAddress], bool] | None = None,
 ) -> Request:
     """Parse a Service's IP families, requested addresses and status for address assignment."""
-    claim, requested = claim_of(service), address_request_of(service, pools, is_patient=is_patient)
+    claim = claim_of(service)
+    requested = address_request_of(service, pools, is_patient=is_patient)
     if requested.is_several or is_promised:
         claim = replace(claim, takes_several=requested.is_several, is_promised=is_promised)
     return Request(

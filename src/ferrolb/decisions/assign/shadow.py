@@ -57,7 +57,8 @@ class Shadow(Engine):
 
     def joins_only_on_request(self, service: Service, ips: Iterable[IPAddress]) -> bool:
         """Return whether the Service may share one of these addresses, but has to request it."""
-        claim, allocator = claim_of(service), self._allocator
+        claim = claim_of(service)
+        allocator = self._allocator
         return any(
             allocator.needs_request(claim, ip) and not allocator.conflict(claim, [ip]) for ip in ips
         )

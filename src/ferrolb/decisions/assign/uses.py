@@ -23,7 +23,8 @@ def uses_of_service(service: Service, *, is_handled: bool) -> tuple[ForeignUse, 
     found += [(ip, UseKind.EXTERNAL_IP) for ip in service.external_ips]
     if service.is_load_balancer and not is_handled:
         found += [(ip, UseKind.OTHER_CLASS) for ip in service.addresses_in_status]
-    version, lb_class = service.resource_version, service.load_balancer_class or ""
+    version = service.resource_version
+    lb_class = service.load_balancer_class or ""
     ports = frozenset(service.ports) if service.external_ips else frozenset()
     return tuple(
         ForeignUse(

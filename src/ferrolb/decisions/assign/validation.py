@@ -55,7 +55,8 @@ class Validator:
 
     def validate(self, ips: Sequence[RequestedAddress]) -> Legal | Illegal:
         """Return whether the Service may keep exactly these addresses, which it still wants."""
-        request, allocator = self.request, self.allocator
+        request = self.request
+        allocator = self.allocator
         if not request.may_hold_family_of(ips):
             return Illegal()
         addresses = addresses_in(ips)
@@ -122,7 +123,8 @@ class Validator:
         in other Services may be temporary: a pool that is being replaced, or the first of two
         changes that belong together.
         """
-        request, situation = self.request, self.situation
+        request = self.request
+        situation = self.situation
         wanted = request.requested.pool
         may_be_renamed = bool(wanted and situation.wanted_pool) and wanted not in self.pools.pools
         return (
@@ -141,7 +143,8 @@ class Validator:
         It is not left alone if we assigned one of its addresses to another Service (rule C-19 in
         tests/rules.toml).
         """
-        service, situation = self.request.service, self.situation
+        service = self.request.service
+        situation = self.situation
         if not (situation.leaves_foreign and service.is_load_balancer and service.ingress):
             return False
         if service.allocated_from is not None or service.legacy_pool_mark or situation.unwritten:

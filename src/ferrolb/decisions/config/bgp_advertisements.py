@@ -114,7 +114,8 @@ def _selectors(
 def _lengths(spec: JsonObject, name: str, reader: Reader) -> dict[int, int]:
     lengths: dict[int, int] = {}
     for version, key in LENGTH_KEYS.items():
-        path, longest = f"spec.{key}", MAX_LENGTH[version]
+        path = f"spec.{key}"
+        longest = MAX_LENGTH[version]
         length = reader.integer(spec.get(key), path, default=longest)
         if spec.get("serviceSelectors") and length != longest:
             text = (

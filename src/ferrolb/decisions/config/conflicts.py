@@ -134,7 +134,8 @@ class _Resolver(Generic[DraftT]):
         in_force: dict[int, DraftT] = {}
         newly_rejected: dict[int, list[Issue]] = {}
         for index in sorted(range(len(self._candidates)), key=self._precedence):
-            is_rejected, is_accepted = index in self._rejected, index in self._accepted
+            is_rejected = index in self._rejected
+            is_accepted = index in self._accepted
             if is_rejected and not is_accepted:
                 continue
             draft = self._accepted[index] if is_rejected else self._candidates[index].draft

@@ -167,7 +167,8 @@ def _apply(slips: Sequence[Slip], text: str) -> tuple[list[Slip], str]:
         mended = slip.mend(text)
         if mended != text:
             found.append(slip)
-            text, is_valid = mended, _is_valid(mended)
+            text = mended
+            is_valid = _is_valid(mended)
     return found, "".join(text.split()) if is_valid else text
 
 

@@ -37,7 +37,8 @@ def freed_condition(freed: Sequence[Freed], *, wall: datetime, now: float) -> Co
 
     `wall` and `now` are the current time on the wall clock and on the monotonic clock.
     """
-    lines, room = [], MAX_CONDITION_CHARS
+    lines = []
+    room = MAX_CONDITION_CHARS
     for entry in reversed(freed):
         at = (wall + timedelta(seconds=entry.at - now)).astimezone(UTC)
         line = f"{entry.ip} {entry.service} {at:%Y-%m-%dT%H:%M:%SZ}"

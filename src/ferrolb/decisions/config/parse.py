@@ -169,7 +169,8 @@ def _with_rules(
 
     The current annotations apply even to an invalid pool that keeps its last valid spec.
     """
-    in_force, errors = dict(drafts), list[ConfigError]()
+    in_force = dict(drafts)
+    errors = list[ConfigError]()
     for raw in sorted(objects.pools, key=_sort_key):
         ref = ObjectRef(POOL_KIND, *object_name(raw))
         last = accepted.pools.get(ref)

@@ -52,7 +52,8 @@ def peers_in_force(objects: BgpObjects, accepted: AcceptedBgp) -> PeersInForce:
     """Resolve the BGPPeers and BFDProfiles; an invalid one keeps its last valid version."""
     profiles, profile_errors = _profiles(objects, accepted)
     profile_names = {ref.name for ref in profiles}
-    nodes, passwords = objects.nodes(), Passwords(objects.secrets, reads=not objects.names_secrets)
+    nodes = objects.nodes()
+    passwords = Passwords(objects.secrets, reads=not objects.names_secrets)
     before = {ref: passwords.complete(ref, peer)[0] for ref, peer in accepted.peers.items()}
     raws = {ObjectRef(PEER_KIND, *object_name(raw)): raw for raw in objects.peers}
     candidates: list[Candidate[BgpPeer]] = []
@@ -150,7 +151,8 @@ class _Ledger:
         """Return what is wrong if a node would talk twice to one router, or FRR cannot do it."""
         endpoint = draft.endpoint
         for node in sorted(self._nodes.select(draft.node_selectors)):
-            sessions, found = self._sessions.get(node, {}), None
+            sessions = self._sessions.get(node, {})
+            found = None
             if endpoint in sessions:
                 found = conflicting_peer(draft, [sessions[endpoint]], ())
             elif self._is_frr:
@@ -168,5 +170,6 @@ class _Ledger:
 
     def covers(self, draft: BgpPeer) -> bool:
         """Return whether each of this peer's nodes already has a session with its router."""
-        nodes, endpoint = self._nodes.select(draft.node_selectors), draft.endpoint
+        nodes = self._nodes.select(draft.node_selectors)
+        endpoint = draft.endpoint
         return all(endpoint in self._sessions.get(node, ()) for node in nodes)

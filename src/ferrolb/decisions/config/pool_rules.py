@@ -53,7 +53,9 @@ class _Unreadable:
 
 def read_pool_rules(raw: Json, *, last: PoolRules = NO_RULES) -> tuple[PoolRules, list[Issue]]:
     """Parse a pool's annotations into allocation rules and errors; bad ones stay as in `last`."""
-    annotations, rules, issues = own_annotations(raw), NO_RULES, []
+    annotations = own_annotations(raw)
+    rules = NO_RULES
+    issues = []
     for rule, (name, read) in _READERS.items():
         if rule not in annotations:
             continue
@@ -103,7 +105,8 @@ def folding_remarks(draft: PoolDraft) -> Iterator[Issue]:
 
 def exclusion_remarks(draft: PoolDraft, pool: Pool) -> Iterator[Issue]:
     """Yield warnings if `ferrolb.io/exclude` covers none or all of a pool, as typing errors do."""
-    excluded, path = pool.rules.excluded, rule_path(PoolRule.EXCLUDE)
+    excluded = pool.rules.excluded
+    path = rule_path(PoolRule.EXCLUDE)
     if not excluded:
         return
     own = PrefixIndex()

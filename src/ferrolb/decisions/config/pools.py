@@ -248,7 +248,8 @@ def _count_to_limit(lines: tuple[str, ...]) -> int | None:
 
 
 def _bad_lines(spec: JsonObject, good: tuple[int, ...]) -> tuple[str, ...]:
-    items, parsed = Reader().items(spec.get("addresses"), ""), set(good)
+    items = Reader().items(spec.get("addresses"), "")
+    parsed = set(good)
     bad = [
         line for index, line in enumerate(items) if index not in parsed and isinstance(line, str)
     ]
@@ -274,7 +275,8 @@ def _allocation(raw: Json, name: PoolName, reader: Reader) -> AllocationDraft | 
     }
     for parsed in by_field.values():
         reader.issues += parsed.duplicates
-    namespaces, services = by_field["namespaceSelectors"], by_field["serviceSelectors"]
+    namespaces = by_field["namespaceSelectors"]
+    services = by_field["serviceSelectors"]
     _report_invalid("namespace", namespaces, name, reader)
     _report_invalid("service", services, name, reader)
     return AllocationDraft(

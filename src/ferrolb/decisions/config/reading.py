@@ -73,7 +73,8 @@ class Reader:
 
         Both bounds are allowed.
         """
-        path, (low, high) = f"spec.{key}", bounds
+        path = f"spec.{key}"
+        low, high = bounds
         if spec.get(key) is None:
             return None
         found = self.integer(spec[key], path, default=low)

@@ -42,7 +42,8 @@ def read_reservations(
     previous result; if it has nothing there, its reservation is marked as unreadable.
     """
     found: dict[ServiceKey, Reservation] = {}
-    bad_lines, errors = [], []
+    bad_lines = []
+    errors = []
     for number, written in enumerate(text.splitlines(), start=1):
         line = plain(written).partition("#")[0].strip()
         if line and (error := _add_line(line, found)):
@@ -143,7 +144,9 @@ def locate_reservations(pool: Pool) -> tuple[tuple[Reservation, ...], list[Reser
 
     An IPv6 address with another prefix stands for the pool's address with the same last 64 bits.
     """
-    ranges, inside, outside = PoolRanges(pool), [], []
+    ranges = PoolRanges(pool)
+    inside = []
+    outside = []
     for line in pool.rules.reservations:
         located = {ip: ip if ip in ranges else ranges.renumbered(ip) for ip in line.ips}
         if ips := tuple(dict.fromkeys(ip for ip in located.values() if ip is not None)):

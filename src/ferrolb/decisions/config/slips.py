@@ -119,7 +119,8 @@ def _wildcard_to_prefix(text: str) -> str:
     found = re.fullmatch(r"(\d+(?:\.\d+){0,2})((?:\.[xX*])+)(?:/\d+)?", text, re.ASCII)
     if found is None:
         return text
-    parts, anything = found[1].split("."), found[2].count(".")
+    parts = found[1].split(".")
+    anything = found[2].count(".")
     if len(parts) + anything != 4:
         return text
     return f"{found[1]}{'.0' * anything}/{8 * len(parts)}"

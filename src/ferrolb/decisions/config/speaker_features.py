@@ -33,7 +33,8 @@ def speakers_without(
     """
     reported: dict[NodeName, str | None] = {}
     for state in states:
-        name, facts = object_name(state)[1], read_facts(state)
+        name = object_name(state)[1]
+        facts = read_facts(state)
         if facts is not None:
             reported[NodeName(facts.node)] = facts.pod if feature in facts.features else None
         elif name.startswith(_STATE_PREFIX):

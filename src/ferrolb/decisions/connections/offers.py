@@ -129,7 +129,8 @@ def read_offer(metadata: bytes) -> Offer | None:
 
 def _read_interface(text: str) -> ForwardingInterface:
     mac_text, *ip_texts = text.split(",")
-    mac, ips = bytes.fromhex(mac_text), tuple(map(ip_address, ip_texts))
+    mac = bytes.fromhex(mac_text)
+    ips = tuple(map(ip_address, ip_texts))
     if len(mac) != 6 or mac[0] & 1 or any(ip.is_multicast or ip.is_unspecified for ip in ips):
         raise ValueError(f"{text!r} is not the interface of one host")
     return ForwardingInterface(mac=MacAddress(mac), ips=ips)

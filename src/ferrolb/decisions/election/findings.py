@@ -88,7 +88,8 @@ def read_findings(metadata: bytes) -> Findings:
 
 
 def _fault_text(fault: Fault) -> str:
-    ranges, segments = _ranges_text(fault.addresses), ",".join(sorted(fault.segments))
+    ranges = _ranges_text(fault.addresses)
+    segments = ",".join(sorted(fault.segments))
     return f"{fault.stage}:{fault.cause}:{fault.interface}:{ranges}:{segments}"
 
 

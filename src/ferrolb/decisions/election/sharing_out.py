@@ -23,7 +23,8 @@ def share_out(orders: Sequence[Sequence[NodeName]], loads: Counter[NodeName]) ->
     """
     if not orders:
         return []
-    level, spare = min(loads[node] for node in orders[0]), len(orders)
+    level = min(loads[node] for node in orders[0])
+    spare = len(orders)
     while (lowest := sum(loads[node] <= level for node in orders[0])) <= spare:
         level, spare = level + 1, spare - lowest
     chosen = []

@@ -412,7 +412,8 @@ class Allocator:
 
     def assign_with_other_family(self, claim: Claim, ip: IPAddress) -> Assigned | Refused:
         """Assign this address and one of the other IP family from its pool, or neither."""
-        state, version = self._table.covering(ip), other_family(ip.version)
+        state = self._table.covering(ip)
+        version = other_family(ip.version)
         if state is None:
             return not_in_config([ip], self._not_in_pool_verdicts())
         other = state.first(claim, version, at_last=True)

@@ -217,7 +217,8 @@ class Occupancy:
         holder = self._holders.get(ip)
         if holder is None:
             return None
-        key, terms = claim.key, claim.terms
+        key = claim.key
+        terms = claim.terms
         others = holder.users.keys() - {key}
         is_apart = not all(terms.may_share_with(holder.users[other]) for other in others)
         staying = (holder.leavers | holder.provisional) - {key}
@@ -324,7 +325,8 @@ class Occupancy:
         """
         before = self._foreign.pop(owner, ())
         # a use that goes on keeps the version at which it was first seen
-        known, wanted = set(before), dict.fromkeys(_with_ports_of(before, uses))
+        known = set(before)
+        wanted = dict.fromkeys(_with_ports_of(before, uses))
         kept = tuple(use for use in before if use in wanted)
         new = tuple(use for use in wanted if use not in known)
         if kept or new:

@@ -299,7 +299,8 @@ def is_compatible(pool: Pool, claim: Claim) -> bool:
 
 def why_reserved(pool: Pool, claim: Claim) -> str:
     """Return why the pool's `serviceAllocation` excludes the Service, and the remedy."""
-    pin, namespace = pool.allocation, claim.key.namespace
+    pin = pool.allocation
+    namespace = claim.key.namespace
     if pin is None:
         return ""
     if pin.namespaces is None or namespace in pin.namespaces:

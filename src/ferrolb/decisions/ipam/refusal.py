@@ -61,7 +61,8 @@ def none_available(verdict: PoolVerdict, family: Family | None) -> Refused:
 
 def closed_to(pool: Pool, load_balancer_class: str) -> Refused | None:
     """Return why a pool assigns no address to Services of this loadBalancerClass, or None."""
-    rules, name = pool.rules, pool.name
+    rules = pool.rules
+    name = pool.name
     if rules.unreadable_bans:
         text = f"pool {name} assigns nothing while an annotation cannot be read"
         cause = f"correct {' and '.join(sorted(rules.unreadable_bans))}; the pool's events say how"

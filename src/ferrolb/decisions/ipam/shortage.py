@@ -48,7 +48,8 @@ def with_cause(
 
 
 def _other_causes(claim: Claim, state: PoolState, version: int) -> Iterator[str]:
-    space, key = state.spaces[version], claim.terms.sharing
+    space = state.spaces[version]
+    key = claim.terms.sharing
     if space.has_reservations:
         yield f"{PoolRule.RESERVE} keeps some of its addresses for particular Services"
     elif not space.capacity:

@@ -88,7 +88,8 @@ class InForce:
         before, self.accepted = self.accepted, accepted
         known, self.revisions = self.revisions, {}
         for ref, raw in self._objects.items():
-            uid, current = uid_of(raw), revision_of(raw)
+            uid = uid_of(raw)
+            current = revision_of(raw)
             revision = known.get(uid, Revision())
             if not before.get(ref):
                 revision = current
@@ -138,7 +139,8 @@ class InForce:
 
     def _missed_versions(self, saved: Saved) -> dict[ObjectRef, JsonObject]:
         """Return the saved versions that are newer, and that this program could not judge."""
-        missed, current = {}, {}
+        missed = {}
+        current = {}
         for ref, version in saved.versions.items():
             uid = uid_of(raw := self._objects.get(ref))
             own, theirs = (

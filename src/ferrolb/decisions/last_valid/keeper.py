@@ -46,7 +46,8 @@ class Keeper:
 
         `nodes` has the labels of each node, and `states` the ConfigurationState of its speaker.
         """
-        current, last = objects.by_ref(), self.saved.versions
+        current = objects.by_ref()
+        last = self.saved.versions
         if any(uid_of(current.get(ref)) != uid_of(last[ref]) for ref in last):
             self._in_force = InForce()  # a version is saved only for the UID that it came from
         before = self._in_force.prepare(current, self.saved, reported=read_unsaved(states.values()))

@@ -52,7 +52,8 @@ class Accepted:
 
     def get(self, ref: ObjectRef) -> object:
         """Return an object's parsed version, or None."""
-        pools, bgp = self.pools, self.bgp
+        pools = self.pools
+        bgp = self.bgp
         kinds = pools.pools, pools.communities, self.layer2.l2, bgp.peers, bgp.advertisements
         return next((kind[ref] for kind in kinds if ref in kind), bgp.bfd_profiles.get(ref))
 
@@ -67,7 +68,8 @@ class Accepted:
             both = {**new, **own} | {ref: new[ref] for ref in new if ref in replacing}
             return {ref: version for ref, version in both.items() if ref not in without}
 
-        pools, bgp = self.pools, self.bgp
+        pools = self.pools
+        bgp = self.bgp
         # what a replaced advertisement served says nothing about its successor
         served = {ref: names for ref, names in bgp.served_pools.items() if not other.get(ref)}
         return Accepted(

@@ -64,7 +64,8 @@ class ArpBudget:
 
     def take(self, interface: str, *, frames: int, is_probe: bool, now: float) -> float | None:
         """Count ARP frames against the rate limit; if they exceed it, return when to try again."""
-        window, total = self._current_window(interface, now), self._frame_limit
+        window = self._current_window(interface, now)
+        total = self._frame_limit
         alike = window[_Kind.PROBE if is_probe else _Kind.GRATUITOUS]
         share = (total + 1) // 2 if is_probe else total - KEPT_FOR_PROBES
         if len(alike) + frames > share or _frames(window) + frames > total:

@@ -38,10 +38,8 @@ class InterfaceChoice:
 
     def is_used(self, responder: InterfaceResponder) -> bool:
         """Return whether an interface answers ARP or NDP, or would if alone on its segment."""
-        stack, group = (
-            responder.interface.stack,
-            self._twins.groups.get(responder.interface.index, ()),
-        )
+        stack = responder.interface.stack
+        group = self._twins.groups.get(responder.interface.index, ())
         if responder.addresses or all(
             self._responders[index].interface.stack == stack for index in group
         ):

@@ -261,7 +261,8 @@ def _walk(frame: bytes, end: int, wanted: int) -> bytes | None:
     reader = Reader(frame, _TARGET_END, end)
     try:
         while reader.remaining:
-            kind, units = reader.u8(), reader.u8()
+            kind = reader.u8()
+            units = reader.u8()
             if units == 0:
                 raise FrameError(DropReason.OPTION)
             value = reader.take(units * _OPTION_UNIT_BYTES - 2)

@@ -60,10 +60,8 @@ class Reach:
 
     def watch(self, key: ServiceKey, addresses: Iterable[IPAddress]) -> None:
         """Record ARP and NDP requests for a Service's addresses, whichever node announces them."""
-        before, now = (
-            self._by_service.pop(key, frozenset()),
-            frozenset(ip.packed for ip in addresses),
-        )
+        before = self._by_service.pop(key, frozenset())
+        now = frozenset(ip.packed for ip in addresses)
         if now:
             self._by_service[key] = now
         for packed in now - before:
@@ -220,7 +218,8 @@ class Reach:
         If the failed interface had a subnet, those that were already working beside it are not
         considered: they are spare ports, whose incoming traffic `rp_filter` may drop.
         """
-        subnets, served = self._subnets[name], self._requested.get(name, set())
+        subnets = self._subnets[name]
+        served = self._requested.get(name, set())
         spares = self._beside.get(name, self._working) if subnets else ()
         return any(
             packed in served or _contains(subnets, [ip_address(packed)])

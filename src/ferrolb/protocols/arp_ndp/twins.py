@@ -198,13 +198,15 @@ class TwinWatch:
         done = {index for index, left in self._rounds_left.items() if not left}
         mutual = {frozenset(way) for way in self._heard if way[::-1] in self._heard}
         self._joined -= {pair for pair in self._joined - mutual if done >= pair}
-        self._due, self._rounds_left = {}, {}
+        self._due = {}
+        self._rounds_left = {}
         self._regroup()
 
     def _request_check(self, now: float) -> bool:
         if self._due or now < self._check_requested_at + RECHECK_S:
             return False
-        self._is_check_requested, self._check_requested_at = True, now
+        self._is_check_requested = True
+        self._check_requested_at = now
         return True
 
     def _pairs_of(self, indexes: Iterable[int]) -> Iterator[_Pair]:

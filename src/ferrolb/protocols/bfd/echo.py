@@ -35,7 +35,8 @@ class Echo:
         if interval_us != self.interval_us:
             self.interval_us = interval_us
             self.due_at = now if interval_us else inf
-            self.is_answered, self._unanswered = False, 0
+            self.is_answered = False
+            self._unanswered = 0
 
     def on_sent(self, *, jitter: float, now: float) -> None:
         """Count a sent echo packet as unanswered, and schedule the next."""
@@ -44,7 +45,8 @@ class Echo:
 
     def on_returned(self) -> None:
         """Record that a packet has come back."""
-        self.is_answered, self._unanswered = bool(self.interval_us), 0
+        self.is_answered = bool(self.interval_us)
+        self._unanswered = 0
 
     def has_lost(self, count: int) -> bool:
         """Return whether the last `count` BFD echo packets are missing.
@@ -56,8 +58,10 @@ class Echo:
 
 def encode_echo(address: IPAddress, discriminator: int) -> bytes:
     """Return an IP packet from and to `address`; the kernel fills in the IPv4 header's checksum."""
-    addresses, size = 2 * address.packed, 12
-    head, payload = struct.pack("!HHH", ECHO_PORT, ECHO_PORT, size), discriminator.to_bytes(4)
+    addresses = 2 * address.packed
+    size = 12
+    head = struct.pack("!HHH", ECHO_PORT, ECHO_PORT, size)
+    payload = discriminator.to_bytes(4)
     # 65536 is 1 modulo 65535, so the words can be summed as one number (RFC 1071)
     checksum = 0xFFFF - (int.from_bytes(addresses + head + payload) + _UDP + size) % 0xFFFF
     if address.version == 4:

@@ -192,7 +192,8 @@ class Session:
             self._owes_final = False
             packets.append(self._packet(is_final=True))
         if now >= self._transmit_at(MIN_SHORTENING if early else self._shortening):
-            self._sent_at, self._shortening = now, self._jitter()
+            self._sent_at = now
+            self._shortening = self._jitter()
             packets.append(self._packet(is_final=False))
         return packets
 
@@ -232,7 +233,8 @@ class Session:
             remote = self.remote
             if remote.state is State.DOWN and remote.diagnostic == Diagnostic.ECHO_FUNCTION_FAILED:
                 self.peer_lost_echo_at = now
-        self.state, self.diagnostic = state, diagnostic
+        self.state = state
+        self.diagnostic = diagnostic
         self._sent_at = -inf  # the peer learns of it at once
         self._advertise()
         self._adjust_echo(now)
@@ -252,7 +254,8 @@ class Session:
         self._advertised = wanted
         if self._is_polling:
             tx_us, rx_us = min(tx_us, self._tx_us), max(rx_us, self._rx_us)
-        self._tx_us, self._rx_us = tx_us, rx_us
+        self._tx_us = tx_us
+        self._rx_us = rx_us
 
     def _adjust_echo(self, now: float) -> None:
         """Start, stop or pace the echo packets as state and peer allow (section 6.8.9)."""

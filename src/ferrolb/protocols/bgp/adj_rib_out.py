@@ -206,6 +206,7 @@ def _pack(prefixes: list[Prefix], room: int) -> Iterator[bytes]:
         used += len(prefix)
         if used > room:
             yield b"".join(prefixes[start:at])
-            start, used = at, len(prefix)
+            start = at
+            used = len(prefix)
     if start < len(prefixes):
         yield b"".join(prefixes[start:])

@@ -50,7 +50,8 @@ def decode_as_path(value: bytes, *, size: int) -> tuple[Segment, ...]:
     reader = Reader(value)
     path = []
     while reader.remaining:
-        kind, count = reader.u8(), reader.u8()
+        kind = reader.u8()
+        count = reader.u8()
         numbers = reader.take(count * size)
         if kind not in _PUBLIC or not count:
             raise WireError(f"segment of type {kind} with {count} AS numbers")

@@ -113,7 +113,8 @@ def read_capabilities(reader: Reader) -> list[tuple[int, bytes]]:
     """Return the code and value of each capability in one optional parameter of an OPEN."""
     values = []
     while reader.remaining:
-        code, length = reader.u8(), reader.u8()
+        code = reader.u8()
+        length = reader.u8()
         values.append((code, reader.take(length)))
     return values
 

@@ -60,7 +60,9 @@ class Action(Enum):
     """Close TCP."""
 
 
-_I, _S, _A = Input, State, Action
+_I = Input
+_S = State
+_A = Action
 _END: Final = (_S.IDLE, (_A.NOTIFY, _A.DROP))
 
 TRANSITIONS: Final[dict[tuple[State, Input], tuple[State, tuple[Action, ...]]]] = {

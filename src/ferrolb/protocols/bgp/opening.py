@@ -65,7 +65,9 @@ def decode_open(body: bytes) -> OpenMessage:
         BgpError: it is invalid whatever the peer's configuration (RFC 4271 section 6.2).
     """
     reader = Reader(body)
-    version, asn, hold_time_s = reader.u8(), reader.u16(), reader.u16()
+    version = reader.u8()
+    asn = reader.u16()
+    hold_time_s = reader.u16()
     router_id = IPv4Address(reader.take(4))
     if version != VERSION:
         largest = VERSION.to_bytes(2, "big")
@@ -88,10 +90,12 @@ def decode_open(body: bytes) -> OpenMessage:
 
 
 def _read_parameters(reader: Reader, *, is_extended: bool) -> Capabilities:
-    length, size = reader.u8(), 1
+    length = reader.u8()
+    size = 1
     if length == _EXTENDED and is_extended:
         reader.skip(1)
-        length, size = reader.u16(), 2
+        length = reader.u16()
+        size = 2
     if length != reader.remaining:
         raise malformed(f"optional parameters of {length} bytes, {reader.remaining} there")
     values = []

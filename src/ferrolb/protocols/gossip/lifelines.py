@@ -196,7 +196,8 @@ class Lifelines:
 
     def on_bytes(self, stream: StreamId, data: bytes, *, now: float) -> None:
         """Read the peer's handshake on a crash-detection connection; other bytes are a goodbye."""
-        line, context = self._lines.get(stream), self._context
+        line = self._lines.get(stream)
+        context = self._context
         if line is None:
             return
         line.received += data
@@ -249,7 +250,8 @@ class Lifelines:
 
     def _establish(self, stream: StreamId, peer: Proof, now: float) -> None:
         line = self._lines[stream]
-        line.peer, line.incarnation = peer, peer.incarnation
+        line.peer = peer
+        line.incarnation = peer.incarnation
         self._context.timers.discard(Timer(TimerKind.LIFELINE, stream))
         if line.is_outgoing:
             self._prove(stream, peer.challenge)
@@ -264,7 +266,8 @@ class Lifelines:
             self._close(stream, now)
 
     def _review(self, now: float) -> None:
-        wanted, find = self._neighbours_to_dial(), self._roster.find
+        wanted = self._neighbours_to_dial()
+        find = self._roster.find
         for stream, line in tuple(self._lines.items()):
             if line.is_outgoing and line.node not in wanted:
                 self._close(stream, now)
@@ -292,7 +295,8 @@ class Lifelines:
 
     def _connect(self, node: Node, now: float) -> float:
         """Connect to a neighbour unless it is in backoff; return when the next attempt may be."""
-        incarnations, pause_s = (self._roster.incarnation, node.incarnation), RETRY_S
+        incarnations = (self._roster.incarnation, node.incarnation)
+        pause_s = RETRY_S
         last = self._attempts.get(node)
         if last is not None and last.incarnations == incarnations:
             if now < last.at + last.pause_s:
@@ -313,7 +317,8 @@ class Lifelines:
         self._context.set_timer(Timer(TimerKind.LIFELINE, stream), deadline)
 
     def _prove(self, stream: StreamId, response: bytes) -> None:
-        line, context = self._lines[stream], self._context
+        line = self._lines[stream]
+        context = self._context
         proof = Proof(response, line.challenge, self._process, self._roster.incarnation)
         data = encode_proof(proof, context.keyring, sender=context.name, receiver=line.node.name)
         self._streams.write_raw(StreamWrite(stream, data, close=False))

@@ -53,7 +53,8 @@ def deflate(data: bytes) -> bytes:
     width = _WIDTH_MIN
     if data:
         table: dict[int, int] = {}
-        highest, code = _END, data[0]
+        highest = _END
+        code = data[0]
         for byte in data[1:]:
             key = code << 8 | byte
             longer = table.get(key)
@@ -66,7 +67,8 @@ def deflate(data: bytes) -> bytes:
             if highest == _CODE_MAX:
                 put(_CLEAR, _WIDTH_MAX)
                 table.clear()
-                width, highest = _WIDTH_MIN, _END
+                width = _WIDTH_MIN
+                highest = _END
                 continue
             if highest == 1 << width:
                 width += 1
@@ -98,7 +100,8 @@ def inflating(data: bytes, limit: int) -> Parts[bytes]:
     room = limit
     table = _LITERALS.copy()
     last = b""
-    width, overflow = _WIDTH_MIN, 1 << _WIDTH_MIN
+    width = _WIDTH_MIN
+    overflow = 1 << _WIDTH_MIN
     bits = count = 0
     for at, byte in enumerate(data, 1):
         if not at % _PART_BYTES:
@@ -112,7 +115,9 @@ def inflating(data: bytes, limit: int) -> Parts[bytes]:
         count -= width
         if code == _CLEAR:
             table = _LITERALS.copy()
-            last, width, overflow = b"", _WIDTH_MIN, 1 << _WIDTH_MIN
+            last = b""
+            width = _WIDTH_MIN
+            overflow = 1 << _WIDTH_MIN
             continue
         if code == _END:
             return b"".join(out)

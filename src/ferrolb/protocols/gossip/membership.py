@@ -209,7 +209,8 @@ class Membership:
 
     def start(self, *, now: float) -> None:
         """Start probing other members and gossiping with them; call this only once."""
-        context, settings = self._context, self._context.settings
+        context = self._context
+        settings = self._context.settings
         self._roster.add_self(now=now)
         self._prober.start(now=now)
         self._port_check.schedule(now=now)
@@ -383,7 +384,8 @@ class Membership:
         if ping.node not in ("", self._context.name):
             self._drop(DropReason.WRONG_NODE)
             return
-        to, ack = ping.source or source, encode_message(Ack(sequence=ping.sequence))
+        to = ping.source or source
+        ack = encode_message(Ack(sequence=ping.sequence))
         sender = self._roster.find(NodeName(ping.source_node))
         if sender is None or now - sender.told_at > self._context.settings.probe_interval_s / 2:
             send(self._context, self._roster, to, ack)

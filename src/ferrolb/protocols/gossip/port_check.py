@@ -60,7 +60,9 @@ class _Peer:
         elif self.udp_acks and not self.has_tcp_ack and not is_lossy:
             blocked = Transport.TCP
         self.rounds = self.rounds + 1 if blocked is self.blocked else 1
-        self.blocked, self.udp_acks, self.has_tcp_ack = blocked, 0, False
+        self.blocked = blocked
+        self.udp_acks = 0
+        self.has_tcp_ack = False
 
 
 class PortCheck:
@@ -107,7 +109,8 @@ class PortCheck:
         others = addresses.keys() - {self._context.name, *self._peers}
         if others and len(self._peers) < PEERS_MAX:
             self._last = min(others, key=lambda name: (name <= self._last, name))
-            self._peers[self._last], self._rests_until = _Peer(), now + REST_S
+            self._peers[self._last] = _Peer()
+            self._rests_until = now + REST_S
         for name, peer in self._peers.items():
             self._ping(name, addresses[name], peer=peer, now=now)
 

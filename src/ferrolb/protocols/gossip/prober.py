@@ -74,7 +74,8 @@ class Prober:
 
     def on_timeout(self) -> None:
         """Handle an unanswered ping: ask other members for indirect pings, and ping by TCP."""
-        probe, settings = self._probe, self._context.settings
+        probe = self._probe
+        settings = self._context.settings
         if probe is None:
             return
         helpers = self._roster.choose(

@@ -157,7 +157,8 @@ class Roster:
         forged members could keep real ones from hearing of each other, or of a refuted suspicion.
         If every member has answered, the choice is uniform, as in memberlist.
         """
-        me, random = self._context.name, self._context.random
+        me = self._context.name
+        random = self._context.random
         wanted = [node for node in self._order if node.name != me and is_wanted(node)]
         proven = [node for node in wanted if node.has_answered]
         chosen = random.sample(proven, min(count // 2 + 1, count, len(proven)))
@@ -190,7 +191,8 @@ class Roster:
             versions=OWN_VERSIONS,
         )
         node = self._add(alive, now=now)
-        node.state, node.incarnation = MemberState.ALIVE, 1
+        node.state = MemberState.ALIVE
+        node.incarnation = 1
         self._broadcast(node.name, alive)
 
     def describe_self(self) -> None:
@@ -363,9 +365,11 @@ class Roster:
     def _revive(self, node: Node, alive: Alive, *, now: float) -> None:
         self._end_suspicion(node)
         self._broadcast(node.name, alive)
-        was_gone, old_meta = node.state.is_gone, node.meta
+        was_gone = node.state.is_gone
+        old_meta = node.meta
         self._set_address(node, alive.address)
-        node.meta, node.versions = alive.meta, alive.versions
+        node.meta = alive.meta
+        node.versions = alive.versions
         node.incarnation = alive.incarnation
         self._note_change()
         if node.state is not MemberState.ALIVE:
@@ -379,7 +383,8 @@ class Roster:
         if node.address != address:
             self._forget_address(node.address)
             self._addresses[address] += 1
-            node.address, node.has_answered = address, False
+            node.address = address
+            node.has_answered = False
 
     def _accused_node(self, accusation: Suspect | Dead) -> Node | None:
         node = self._nodes.get(accusation.node)
@@ -425,11 +430,13 @@ class Roster:
             del self._addresses[address]
 
     def _change(self, node: Node, state: MemberState, *, now: float) -> None:
-        node.state, node.changed_at = state, now
+        node.state = state
+        node.changed_at = now
         self._note_change()
 
     def _begin_suspicion(self, node: Node, sender: str, *, now: float) -> None:
-        settings, count = self._context.settings, len(self._nodes)
+        settings = self._context.settings
+        count = len(self._nodes)
         mult = settings.suspicion_mult
         node.suspicion = Suspicion(
             sender,

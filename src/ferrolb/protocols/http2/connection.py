@@ -164,7 +164,8 @@ class ClientConnection:
         if stream == _LAST_STREAM:  # numbers are not used again (5.1.1)
             self.is_leaving = True
         block, self._table_change = self._table_change + encode_headers(headers), b""
-        kind, flags = HEADERS, 0 if body else END_STREAM
+        kind = HEADERS
+        flags = 0 if body else END_STREAM
         while len(block) > MAX_FRAME_BYTES:
             self._send(kind, block[:MAX_FRAME_BYTES], flags, stream)
             kind, flags, block = CONTINUATION, 0, block[MAX_FRAME_BYTES:]

@@ -12,7 +12,10 @@ HEADER_BYTES: Final = {4: 20, 6: 40}
 _HOPS: Final = 16
 """A node without the proxy's rules and its router may send a SYN back and forth so many times."""
 
-_TCP, _SYN, _RST, _ACK = 6, 0x02, 0x04, 0x10
+_TCP: Final = 6
+_SYN: Final = 0x02
+_RST: Final = 0x04
+_ACK: Final = 0x10
 _DONT_FRAGMENT: Final = 0x4000
 _MSS: Final = struct.pack("!BBH", 2, 4, 1220)
 """Some firewalls drop a SYN without this option."""
@@ -40,7 +43,8 @@ class Attempt(NamedTuple):
         return self._packet(self.sequence + 1, _RST, b"")
 
     def _packet(self, sequence: int, flags: int, options: bytes) -> bytes:
-        ends, size = self.source + self.destination, _SEGMENT.size + len(options)
+        ends = self.source + self.destination
+        size = _SEGMENT.size + len(options)
         tcp = (self.source_port, self.port, sequence, 0, size // 4 << 4, flags, 1024)
         covered = ends + struct.pack("!HH", _TCP, size) + _SEGMENT.pack(*tcp, 0) + options
         segment = _SEGMENT.pack(*tcp, _checksum(covered)) + options
@@ -52,7 +56,8 @@ class Attempt(NamedTuple):
 
 def read_acceptance(packet: bytes, version: int) -> Attempt | None:
     """Return the attempt that an IP packet accepts; None if it is no SYN-ACK."""
-    at, size = HEADER_BYTES[version], 4 if version == 4 else 16
+    at = HEADER_BYTES[version]
+    size = 4 if version == 4 else 16
     if len(packet) < at + _SEGMENT.size:
         return None
     port, source_port, _, acknowledged, _, flags, *_ = _SEGMENT.unpack_from(packet, at)

@@ -18,7 +18,8 @@ BATCH_S: Final = 0.05
 MAX_QUEUED: Final = 16_384
 """The most connections that wait for a tickle; further ones get none."""
 
-_SYN, _ACK = 0x02, 0x10
+_SYN: Final = 0x02
+_ACK: Final = 0x10
 _ROUNDS: Final = ((0.0, _ACK), (1.0, _SYN | _ACK), (3.0, _SYN | _ACK))
 """For each tickle of a connection, the seconds since the one before, and its TCP flags.
 

@@ -19,8 +19,8 @@ WARN_BEFORE: Final = timedelta(days=30)
 """The alert `FerroLBVipCertificateExpires` has the same bound."""
 
 _RENEW: Final = "renew it (`kubeadm certs renew`, or restart k3s or RKE2)"
-_NOT_YET_VALID: Final = 9  # OpenSSL's X509_V_ERR_CERT_*
-_EXPIRED: Final = 10
+_X509_V_ERR_CERT_NOT_YET_VALID: Final = 9
+_X509_V_ERR_CERT_HAS_EXPIRED: Final = 10
 
 
 def load_context(options: VipOptions) -> tuple[ssl.SSLContext, str]:
@@ -43,9 +43,9 @@ def load_context(options: VipOptions) -> tuple[ssl.SSLContext, str]:
 
 def judge_distrust(error: ssl.SSLCertVerificationError) -> tuple[Check, str]:
     """Return what a refused certificate means. Only an expired one is refused by every client."""
-    if error.verify_code == _EXPIRED:
+    if error.verify_code == _X509_V_ERR_CERT_HAS_EXPIRED:
         return Check.FAILED, f"the certificate of the API server or its CA has expired: {_RENEW}"
-    is_early = error.verify_code == _NOT_YET_VALID
+    is_early = error.verify_code == _X509_V_ERR_CERT_NOT_YET_VALID
     remedy = "check this node's clock" if is_early else "name its authority with --ca-file"
     cause = f"the API server's certificate is not trusted ({error.verify_message})"
     return Check.UNCHECKED, f"{cause}: {remedy}"

@@ -52,11 +52,13 @@ _STARTING: Final = b"starting"
 
 _OTHER_KEY: Final = (JoinFailure.MALFORMED, JoinFailure.REMOTE_ERROR)
 _RUNNING: Final = Speaker(PROTOCOL)
+_KEY_BYTES: Final = 32
+_NONCE_BYTES: Final = 12
 
 
 def new_key() -> str:
     """Return a new random gossip encryption key in hex, as `--key-file` expects it."""
-    return os.urandom(32).hex()
+    return os.urandom(_KEY_BYTES).hex()
 
 
 def read_key(path: Path) -> Keyring:
@@ -69,7 +71,7 @@ def read_key(path: Path) -> Keyring:
     if not (lines and all(re.fullmatch(rb"[0-9a-fA-F]{64}", line) for line in lines)):
         raise StartupError(f"--key-file {path} holds no key: {remedy}")
     keys = [bytes.fromhex(line.decode()) for line in lines]
-    return Keyring(keys, aead=aes_gcm, nonce=lambda: os.urandom(12))
+    return Keyring(keys, aead=aes_gcm, nonce=lambda: os.urandom(_NONCE_BYTES))
 
 
 class Peers:

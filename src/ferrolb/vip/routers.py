@@ -31,6 +31,9 @@ if TYPE_CHECKING:
 HOLD_TIME_S: Final = 3
 """The BGP hold time, set to the protocol's minimum: only its expiry reveals a dead node."""
 
+_MIN_JITTER: Final = 0.75
+"""The smallest factor by which timers are multiplied (RFC 4271 section 10)."""
+
 
 class Router:
     """The BGP session that announces the API servers' virtual IPs to one router.
@@ -58,7 +61,7 @@ class Router:
             is_over_ipv6=address.version == 6,
         )
         self.session: Final = BgpSession(
-            Peer(settings, jitter=lambda: random.SystemRandom().uniform(0.75, 1.0)),
+            Peer(settings, jitter=lambda: random.SystemRandom().uniform(_MIN_JITTER, 1.0)),
             BgpEndpoint(address=address, password=_password(options)),
             on_news=self._on_news,
             addresses_beside=self._next_hops,

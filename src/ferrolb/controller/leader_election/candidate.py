@@ -37,6 +37,8 @@ REFUSED_RETRY_S: Final = 60.0
 """The longest pause between two tries while the API refuses the Lease or Secret."""
 
 _REFUSALS: Final = (BadRequestError, ForbiddenError, InvalidError, NotFoundError)
+MAX_HOLDER_CHARS: Final = 300
+"""How much of a Lease's `holderIdentity` is logged."""
 
 
 class Candidate:
@@ -217,7 +219,7 @@ class Candidate:
             self.joined.set()
             self.decided.set()
         if self.term is not None and self._election.term is None:
-            self._log.warning("no longer the leader", holder=self.holder[:300])
+            self._log.warning("no longer the leader", holder=self.holder[:MAX_HOLDER_CHARS])
             self.term.end()
             self.term = None
 

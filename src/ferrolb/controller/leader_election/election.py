@@ -12,6 +12,9 @@ from typing import Final
 MAX_DURATION_S: Final = 300
 """A longer duration in a Lease counts as this: an edit must not stop all controllers for days."""
 
+_TERM_LIMIT: Final = 2**31
+"""A Lease's `leaseTransitions` is an int32."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class InFlight:
@@ -155,7 +158,9 @@ class LeaderElection:
         if self._must_challenge(record):
             return replace(record, is_challenged=True)
         # the predecessor's writes stay declared until they are fenced
-        return self._own_record((record.term + 1) % 2**31, replace(record.in_flight, waiting=True))
+        return self._own_record(
+            (record.term + 1) % _TERM_LIMIT, replace(record.in_flight, waiting=True)
+        )
 
     def renew(self, in_flight: InFlight) -> LeaseRecord:
         """Return the Lease record that the leader must write to stay the leader.

@@ -17,7 +17,7 @@ import math
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.controller.leader_election.candidate import Candidate
+from ferrolb.controller.leader_election.candidate import MAX_HOLDER_CHARS, Candidate
 from ferrolb.controller.leader_election.lease_store import LeaseStore
 from ferrolb.controller.leader_election.term import Term
 from ferrolb.model import EventNote, EventType, served_classes
@@ -210,9 +210,11 @@ class Leadership:
         if not holder:
             return
         if self._lease.joined.is_set():
-            self._log.info("standing by", leader=holder[:300])
+            self._log.info("standing by", leader=holder[:MAX_HOLDER_CHARS])
         else:
-            self._log.info("standing by", leader=holder[:300], no_lease=str(self._lease.error))
+            self._log.info(
+                "standing by", leader=holder[:MAX_HOLDER_CHARS], no_lease=str(self._lease.error)
+            )
             self._needs_right_at = clock.now() + ROLLOUT_DURATIONS * self._options.lease_duration_s
 
     def _report_right(self) -> None:

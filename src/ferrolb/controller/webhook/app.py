@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
@@ -64,7 +65,7 @@ _UNDECIDED: Final = Decision(
 class _Unread:
     """The HTTP error for a request whose body is not examined."""
 
-    status: int
+    status: HTTPStatus
     text: str
 
 
@@ -92,9 +93,9 @@ class WebhookApp:
         """Answer one HTTP request that carries an AdmissionReview or ConversionReview."""
         path = scope["path"]
         if path != CONVERT_PATH and path not in RULES:
-            await _send(send, 404, b"Not Found", "text/plain")
+            await _send(send, HTTPStatus.NOT_FOUND, b"Not Found", "text/plain")
         elif scope["method"] != "POST":
-            await _send(send, 405, b"Method Not Allowed", "text/plain")
+            await _send(send, HTTPStatus.METHOD_NOT_ALLOWED, b"Method Not Allowed", "text/plain")
         else:
             chunks: list[bytes] = []
             try:
@@ -105,7 +106,7 @@ class WebhookApp:
                 content = await self._answer(path, b"".join(chunks))
             finally:
                 self._held_bytes -= sum(map(len, chunks))
-            await _send(send, 200, msgspec.json.encode(content), "application/json")
+            await _send(send, HTTPStatus.OK, msgspec.json.encode(content), "application/json")
 
     async def _receive(self, receive: Receive, chunks: list[bytes]) -> _Unread | None:
         """Read the body into `chunks`; return an HTTP error if it is too large, late or cut off."""
@@ -115,19 +116,21 @@ class WebhookApp:
                 while True:
                     message = await receive()
                     if message["type"] != "http.request":
-                        return _Unread(400, "the request ended early")
+                        return _Unread(HTTPStatus.BAD_REQUEST, "the request ended early")
                     chunk = message.get("body", b"")
                     chunks.append(chunk)
                     size += len(chunk)
                     self._held_bytes += len(chunk)
                     if size > MAX_BODY_BYTES:
-                        return _Unread(413, f"more than {MAX_BODY_BYTES} bytes")
+                        return _Unread(
+                            HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"more than {MAX_BODY_BYTES} bytes"
+                        )
                     if self._held_bytes > MAX_BODIES_BYTES:
-                        return _Unread(503, "too many requests at once")
+                        return _Unread(HTTPStatus.SERVICE_UNAVAILABLE, "too many requests at once")
                     if not message.get("more_body", False):
                         return None
         except TimeoutError:
-            return _Unread(408, f"no body in {BODY_S:g} s")
+            return _Unread(HTTPStatus.REQUEST_TIMEOUT, f"no body in {BODY_S:g} s")
 
     async def _answer(self, path: str, data: bytes) -> JsonObject:
         try:
@@ -171,10 +174,10 @@ class WebhookApp:
             return _UNDECIDED
 
 
-async def _send(send: Send, status: int, body: bytes, content_type: str) -> None:
+async def _send(send: Send, status: HTTPStatus, body: bytes, content_type: str) -> None:
     headers = [
         (b"content-type", content_type.encode()),
         (b"content-length", str(len(body)).encode()),
     ]
-    await send({"type": "http.response.start", "status": status, "headers": headers})
+    await send({"type": "http.response.start", "status": status.value, "headers": headers})
     await send({"type": "http.response.body", "body": body})

@@ -59,6 +59,8 @@ That release's manifests do not pass the name in a flag, so both names are accep
 """
 
 _SERVICE_HOST: Final = re.compile(r"([^.]+)\.([^.]+)\.svc(?:\..*)?")
+_MIN_PAUSE_S: Final = 0.1
+_HTTPS_PORT: Final = 443
 
 
 class _Service(msgspec.Struct, frozen=True):
@@ -89,7 +91,7 @@ class ClientConfig(msgspec.Struct, frozen=True, rename={"bundle": "caBundle"}):
         if found := _SERVICE_HOST.fullmatch(self.host):
             names = (options.service, _FORMER_SERVICES.get(options.service))
             return found[1] in names and found[2] == namespace
-        return self.url is not None and (urlsplit(self.url).port or 443) == options.port
+        return self.url is not None and (urlsplit(self.url).port or _HTTPS_PORT) == options.port
 
 
 class _Webhook(msgspec.Struct, frozen=True):
@@ -286,6 +288,6 @@ class Callers:
         """Pause before a patch, longer each time while another client overwrites the `caBundle`."""
         now = clock.now()
         is_fight = now - self._patched_at < 2 * MAX_PAUSE_S
-        self._pause_s = min(max(0.1, 2 * self._pause_s), MAX_PAUSE_S) if is_fight else 0.0
+        self._pause_s = min(max(_MIN_PAUSE_S, 2 * self._pause_s), MAX_PAUSE_S) if is_fight else 0.0
         self._patched_at = now
         await asyncio.sleep(self._pause_s)

@@ -11,6 +11,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.config import ConfigError, Issue
     from ferrolb.model import Json, JsonObject
 
+_OK: Final = 200
 _FORBIDDEN: Final = 403
 _BAD_REQUEST: Final = 400
 
@@ -106,7 +107,7 @@ def answer(review: Review, decision: Decision) -> JsonObject:
             clip(text, MAX_WARNING_CHARS) for text in decision.warnings[:MAX_REPORTED]
         ]
     if decision.is_allowed:
-        response["status"] = {"code": 200}
+        response["status"] = {"code": _OK}
         return _review(response)
     told = decision.refusals[:MAX_REPORTED]
     lines = [

@@ -47,6 +47,14 @@ _NAMES: Final = {
     name: annotation for annotation in _REQUESTS for name in (annotation.stable, annotation.legacy)
 }
 
+_CUTOFF_FERROLB_PREFIXED: Final = 0.75
+_CUTOFF_FERROLB: Final = 0.9
+"""How similar a name must be to one of FerroLB's annotations, with and without its prefix."""
+
+_CUTOFF_METALLB_PREFIXED: Final = 0.6
+_CUTOFF_METALLB: Final = 0.8
+"""The same for MetalLB's annotations."""
+
 
 def ignored_annotations(service: Service, pool: PoolName | None) -> list[str]:
     """Return a sentence for each ignored annotation; `pool` is that of the Service's address."""
@@ -86,11 +94,13 @@ def meant_annotation(name: str) -> str:
         return ""
     is_own = name.lower().startswith(ANNOTATION_PREFIXES)
     letters = re.sub(r"[^a-z]", "", re.split("/" if "/" in name else r"\.", name.lower())[-1])
-    cutoff = 0.75 if name.lower().startswith("ferrolb") else 0.9
+    cutoff = _CUTOFF_FERROLB_PREFIXED if name.lower().startswith("ferrolb") else _CUTOFF_FERROLB
     ours = get_close_matches(letters, [*_OURS, *_BY_LETTERS], n=1, cutoff=cutoff)
     if ours and ours[0] in _OURS:
         return _OURS[ours[0]]
-    similar = get_close_matches(letters, _BY_LETTERS, n=1, cutoff=0.6 if is_own else 0.8)
+    similar = get_close_matches(
+        letters, _BY_LETTERS, n=1, cutoff=_CUTOFF_METALLB_PREFIXED if is_own else _CUTOFF_METALLB
+    )
     if not similar:
         return ""
     meant = _BY_LETTERS[similar[0]]

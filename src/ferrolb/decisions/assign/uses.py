@@ -16,6 +16,8 @@ if TYPE_CHECKING:
 _SUBNET_BITS: Final = 64
 """Length of the prefix of an IPv6 subnet with hosts in it (RFC 4291 section 2.5.4)."""
 
+_UINT64_DIGITS: Final = 20
+
 
 def uses_of_service(service: Service, *, is_handled: bool) -> tuple[ForeignUse, ...]:
     """Return a Service's cluster IPs, external IPs and addresses from other load balancers."""
@@ -52,7 +54,7 @@ def uses_of_node(node: NodeName, addresses: Iterable[RequestedAddress]) -> tuple
 def version_number(resource_version: str) -> int:
     """Return a resource version as an integer; 0 if it is not a number."""
     is_number = resource_version.isascii() and resource_version.isdigit()
-    return int(resource_version) if is_number and len(resource_version) < 20 else 0
+    return int(resource_version) if is_number and len(resource_version) < _UINT64_DIGITS else 0
 
 
 def _subnet_routers(addresses: Iterable[IPAddress]) -> Iterator[IPAddress]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from ipaddress import IPv4Address, IPv4Network, IPv6Network
+from ipaddress import IPV4LENGTH, IPV6LENGTH, IPv4Address, IPv4Network, IPv6Network
 from typing import Final
 
 from ferrolb.model import (
@@ -78,9 +78,9 @@ def _parse_prefix(text: str) -> IPNetwork | None:
         return None
     digits = length_text.lstrip("0") or "0"
     # int() raises on very long input, and no prefix length has more than three digits
-    length = int(digits) if len(digits) <= 3 else 129
+    length = int(digits) if len(digits) <= 3 else IPV6LENGTH + 1
     is_ipv6_text = ":" in address_text
-    if length > (128 if is_ipv6_text else 32):
+    if length > (IPV6LENGTH if is_ipv6_text else IPV4LENGTH):
         return None
     if not isinstance(address, IPv4Address):
         return IPv6Network((int(address), length), strict=False)

@@ -30,6 +30,12 @@ version. More than two are needed only if several objects each took the addresse
 
 _TOO_MANY: Final = "too many conflicting changes at once, the version in force is kept"
 
+_UNCHANGED: Final = 0
+_NOT_GROWN: Final = 1
+_GROWN: Final = 2
+_NEW: Final = 3
+"""Ranks of an object against its accepted version. The lower rank wins a conflict."""
+
 DraftT = TypeVar("DraftT")
 _InputT_contra = TypeVar("_InputT_contra", contravariant=True)
 
@@ -149,17 +155,17 @@ class _Resolver(Generic[DraftT]):
 
     def _rank(self, index: int, new_ledger: Callable[[], Ledger[DraftT]]) -> int:
         if index not in self._accepted:
-            return 3
+            return _NEW
         if not self._is_changed[index]:
-            return 0
+            return _UNCHANGED
         before = new_ledger()
         before.add(self._accepted[index], index)
-        return 1 if before.covers(self._candidates[index].draft) else 2
+        return _NOT_GROWN if before.covers(self._candidates[index].draft) else _GROWN
 
     def _precedence(self, index: int) -> tuple[int, bool, str, int]:
         created = self._candidates[index].created
         is_kept = index in self._rejected and index in self._accepted
-        return 0 if is_kept else self._ranks[index], not created, created, index
+        return _UNCHANGED if is_kept else self._ranks[index], not created, created, index
 
     def _resolution(
         self, in_force: dict[int, DraftT], ledger: Ledger[DraftT]

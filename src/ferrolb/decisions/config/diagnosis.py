@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from functools import lru_cache
+from ipaddress import IPV4LENGTH, IPV6LENGTH
 from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
@@ -231,7 +232,7 @@ def _range_problem(text: str) -> str:
 
 def _prefix_length_problem(text: str) -> str:
     address, slash, length = text.partition("/")
-    longest = 128 if ":" in address else 32
+    longest = IPV6LENGTH if ":" in address else IPV4LENGTH
     if not slash or not _is_valid(f"{address}/{longest}"):
         return ""
     return f"its prefix length is {_shorten(length) or 'missing'}, not a number from 0 to {longest}"

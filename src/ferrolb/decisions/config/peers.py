@@ -39,6 +39,8 @@ _MIN_HOLD_S: Final = 3
 """RFC 4271 section 4.2: a hold time is 0 or at least this."""
 
 _LINK_LOCAL: Final = re.compile(r"\W*fe80:[^%]*(?:%(?P<interface>[\w.-]{1,15}))?", re.IGNORECASE)
+_KEEPALIVES_PER_HOLD_TIME: Final = 3
+"""As RFC 4271 section 10 suggests."""
 
 
 def read_peer(raw: Json) -> tuple[BgpPeer, list[Issue]]:
@@ -248,9 +250,9 @@ def _timers(spec: JsonObject, reader: Reader) -> _Timers:
         _duration(spec, key, reader) for key in ("holdTime", "keepaliveTime", "connectTime")
     )
     if hold is None and keepalive is not None:
-        hold = 3 * keepalive
+        hold = _KEEPALIVES_PER_HOLD_TIME * keepalive
     elif hold is not None and keepalive is None:
-        keepalive = hold // 3
+        keepalive = hold // _KEEPALIVES_PER_HOLD_TIME
     if hold is not None and keepalive is not None:
         prefix = "invalid BGPPeer timers: "
         if hold < 0 or 0 < hold // SECOND < _MIN_HOLD_S:

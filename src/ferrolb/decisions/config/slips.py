@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import unicodedata
 from dataclasses import dataclass
-from ipaddress import IPv4Network
+from ipaddress import IPV4LENGTH, IPV6LENGTH, IPv4Network
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import BadAddress, parse_address
@@ -32,6 +32,8 @@ _ALIKE: Final = {
     "\u2215": "/",
 }
 """Lookalikes of an address's punctuation that Unicode normalization does not replace."""
+
+_IPV4_OCTETS: Final = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +113,7 @@ def _pad_to_four_octets(text: str) -> str:
     parts = found[1].split(".")
     if int(found[2]) > 8 * len(parts):
         return text
-    return ".".join([*parts, *["0"] * (4 - len(parts))]) + f"/{found[2]}"
+    return ".".join([*parts, *["0"] * (_IPV4_OCTETS - len(parts))]) + f"/{found[2]}"
 
 
 def _wildcard_to_prefix(text: str) -> str:
@@ -121,7 +123,7 @@ def _wildcard_to_prefix(text: str) -> str:
         return text
     parts = found[1].split(".")
     anything = found[2].count(".")
-    if len(parts) + anything != 4:
+    if len(parts) + anything != _IPV4_OCTETS:
         return text
     return f"{found[1]}{'.0' * anything}/{8 * len(parts)}"
 
@@ -138,7 +140,7 @@ def _complete_range_end(text: str) -> str:
     start, _, end = (part.strip() for part in text.partition("-"))
     if re.fullmatch(_IPV4, start, re.ASCII) and re.fullmatch(r"\.?\d+(\.\d+){0,2}", end, re.ASCII):
         parts = end.lstrip(".").split(".")
-        return f"{start}-{'.'.join([*start.split('.')[: 4 - len(parts)], *parts])}"
+        return f"{start}-{'.'.join([*start.split('.')[: _IPV4_OCTETS - len(parts)], *parts])}"
     if "::" in start and re.fullmatch(r":{0,2}[0-9A-Fa-f]{1,4}", end, re.ASCII):
         return f"{start}-{start.rpartition(':')[0]}:{end.lstrip(':')}"
     return text
@@ -164,7 +166,7 @@ def _swap_reversed_ends(text: str) -> str:
 def _add_host_prefix_length(text: str) -> str:
     if "-" in text or "/" in text:
         return text
-    return f"{text}/{128 if ':' in text else 32}"
+    return f"{text}/{IPV6LENGTH if ':' in text else IPV4LENGTH}"
 
 
 SLIPS: Final = (

@@ -55,6 +55,9 @@ _CHECKED: Final = (
 Errors in any other kind sort last.
 """
 
+_LAST_LINE_CHARS: Final = 40
+"""Room for the line that says how many were left out."""
+
 
 class ConfigurationResult(StrEnum):
     """`status.result` of a ConfigurationState."""
@@ -247,7 +250,7 @@ def _join_within_limit(first: str, others: list[str]) -> str:
     """Join as many lines as fit into a condition, then say how many were left out."""
     lines = [first[:MAX_CONDITION_CHARS]]
     # room for the last line that says how many were left out
-    room = MAX_CONDITION_CHARS - len(lines[0]) - 40
+    room = MAX_CONDITION_CHARS - len(lines[0]) - _LAST_LINE_CHARS
     for index, line in enumerate(others):
         room -= len(line) + 1
         if room < 0:

@@ -34,6 +34,8 @@ _SIGN: Final = b">"
 _FURTHER: Final = "<"
 _BUCKET_BYTES: Final = 32
 _CACHED: Final = 1024
+_ETH_ALEN: Final = 6
+_MULTICAST_BIT: Final = 1
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -131,6 +133,10 @@ def _read_interface(text: str) -> ForwardingInterface:
     mac_text, *ip_texts = text.split(",")
     mac = bytes.fromhex(mac_text)
     ips = tuple(map(ip_address, ip_texts))
-    if len(mac) != 6 or mac[0] & 1 or any(ip.is_multicast or ip.is_unspecified for ip in ips):
+    if (
+        len(mac) != _ETH_ALEN
+        or mac[0] & _MULTICAST_BIT
+        or any(ip.is_multicast or ip.is_unspecified for ip in ips)
+    ):
         raise ValueError(f"{text!r} is not the interface of one host")
     return ForwardingInterface(mac=MacAddress(mac), ips=ips)

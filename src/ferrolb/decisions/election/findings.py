@@ -16,7 +16,7 @@ from __future__ import annotations
 from contextlib import suppress
 from ipaddress import ip_address
 from itertools import accumulate, pairwise
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from ferrolb.decisions.election.metadata import with_words, words
 from ferrolb.model import AddressRanges, Fault, FaultCause, FaultStage
@@ -27,6 +27,9 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress
 
 T = TypeVar("T")
+
+_DISTANCE_LIMIT: Final = 2**129
+"""More than all IPv4 and IPv6 addresses together."""
 
 
 class ProbeResults(NamedTuple):
@@ -124,6 +127,6 @@ def _ranges_text(ranges: AddressRanges) -> str:
 
 def _read_ranges(text: str) -> AddressRanges:
     distances = [int(word, 16) for word in text.split(".") if word]
-    if not all(0 <= distance < 2**129 for distance in distances):
+    if not all(0 <= distance < _DISTANCE_LIMIT for distance in distances):
         raise ValueError("a range is out of bounds")
     return AddressRanges(tuple(accumulate(distances)))

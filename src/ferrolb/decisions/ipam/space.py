@@ -25,6 +25,9 @@ SATURATED: Final = 2**63 - 1
 _HUGE_HOST_BITS: Final = 62
 """A prefix with at least this many host bits is counted as 2**63 - 1 addresses, as in MetalLB."""
 
+_USABLE_PER_BLOCK: Final = 254
+"""The addresses of a /24 without .0 and .255."""
+
 
 class AddressSpace:
     """Usable addresses of one family, as positions 0, 1, 2 … in the order of `spec.addresses`.
@@ -217,7 +220,9 @@ class AddressSpace:
         first = self._firsts[at]
         number = first + position - self._offsets[at]
         if self._skips:
-            block, rest = divmod(self._rank(first) + position - self._offsets[at], 254)
+            block, rest = divmod(
+                self._rank(first) + position - self._offsets[at], _USABLE_PER_BLOCK
+            )
             number = (block << 8) + rest + 1
         if self._version == 4:
             return ipaddress.IPv4Address(number)
@@ -227,7 +232,8 @@ class AddressSpace:
         """Return how many usable addresses there are below `number`."""
         if not self._skips:
             return number
-        return (number >> 8) * 254 + min(max((number & 0xFF) - 1, 0), 254)
+        rank_in_block = min(max((number & 0xFF) - 1, 0), _USABLE_PER_BLOCK)
+        return (number >> 8) * _USABLE_PER_BLOCK + rank_in_block
 
     def _count(self, prefixes: Iterable[IPNetwork]) -> int:
         left = self._size - sum(end - start + 1 for start, end in self._skipped.ranges())

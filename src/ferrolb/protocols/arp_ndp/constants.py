@@ -6,11 +6,15 @@ from typing import Final
 
 from ferrolb.model import MacAddress
 
+ETH_ALEN: Final = 6
+SOURCE_MAC_FIELD: Final = slice(6, 12)
+ETHERTYPE_FIELD: Final = slice(12, 14)
+
 ETHERTYPE_ARP: Final = b"\x08\x06"
 ETHERTYPE_IPV6: Final = b"\x86\xdd"
 
-BROADCAST: Final = MacAddress(b"\xff" * 6)
-NO_MAC: Final = MacAddress(bytes(6))
+BROADCAST: Final = MacAddress(b"\xff" * ETH_ALEN)
+NO_MAC: Final = MacAddress(bytes(ETH_ALEN))
 
 MIN_FRAME_BYTES: Final = 60
 """Shortest Ethernet frame without its check sequence (IEEE 802.3); what is shorter gets padded."""

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ferrolb.protocols.arp_ndp.constants import (
     ALL_NODES,
     ALL_NODES_MAC,
+    ETH_ALEN,
     ETHERTYPE_IPV6,
     FLAG_OVERRIDE,
     FLAG_SOLICITED,
@@ -49,6 +50,7 @@ _OPTION_UNIT_BYTES: Final = 8
 _ONE_OPTION_END: Final = _TARGET_END + _OPTION_UNIT_BYTES
 _ONES: Final = 0xFFFF
 _MULTICAST: Final = 0xFF
+_IP_VERSION: Final = 6
 
 
 class NdMessage(NamedTuple):
@@ -90,7 +92,7 @@ def decode_nd(frame: bytes) -> NdMessage:
         flags,
         target,
     ) = _FRAME.unpack_from(frame)
-    if version >> 4 != 6 or next_header != NEXT_HEADER_ICMPV6 or source[0] == _MULTICAST:
+    if version >> 4 != _IP_VERSION or next_header != NEXT_HEADER_ICMPV6 or source[0] == _MULTICAST:
         raise FrameError(DropReason.IPV6_HEADER)
     if hop_limit != HOP_LIMIT:
         raise FrameError(DropReason.HOP_LIMIT)
@@ -131,7 +133,7 @@ def encode_nd(message: NdMessage) -> bytes:
             message.destination_mac,
             message.source_mac,
             ETHERTYPE_IPV6,
-            6 << 4,
+            _IP_VERSION << 4,
             _FIXED_BYTES + len(option),
             NEXT_HEADER_ICMPV6,
             HOP_LIMIT,
@@ -152,7 +154,7 @@ def encode_nd(message: NdMessage) -> bytes:
 
 def solicited_node_group(ip: bytes) -> bytes:
     """Return the multicast group at which solicitations for the address arrive."""
-    return SOLICITED_NODE_PREFIX + ip[13:]
+    return SOLICITED_NODE_PREFIX + ip[len(SOLICITED_NODE_PREFIX) :]
 
 
 class NdAnswers:
@@ -251,7 +253,7 @@ def _link_layer_option(frame: bytes, end: int, wanted: int) -> bytes | None:
     else:
         found = _walk(frame, end, wanted)
     is_valid = is_answerable if wanted == OPTION_SOURCE_LINK_LAYER else is_unicast
-    if found is not None and (len(found) != 6 or not is_valid(found)):
+    if found is not None and (len(found) != ETH_ALEN or not is_valid(found)):
         raise FrameError(DropReason.OPTION)
     return found
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import zlib
 from dataclasses import replace
-from ipaddress import IPv4Network, IPv6Network, ip_address
+from ipaddress import IPV4LENGTH, IPV6LENGTH, IPv4Network, IPv6Network, ip_address
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import FailedInterface, is_virtual_router
@@ -264,7 +264,7 @@ def segment_of(subnet: IPNetwork | str) -> str:
 
 def _cover(addresses: Collection[IPAddress]) -> Iterator[IPNetwork]:
     """Yield a few prefixes that contain all these addresses."""
-    for kind, length in ((IPv4Network, 32), (IPv6Network, 128)):
+    for kind, length in ((IPv4Network, IPV4LENGTH), (IPv6Network, IPV6LENGTH)):
         numbers = {int(ip) for ip in addresses if ip.max_prefixlen == length}
         host_bits = 0
         while len(numbers) > MAX_NETWORKS:

@@ -13,9 +13,11 @@ from ferrolb.protocols.arp_ndp.arp import ArpPacket, decode_arp, encode_arp
 from ferrolb.protocols.arp_ndp.constants import (
     ARP_REPLY,
     ETHERTYPE_ARP,
+    ETHERTYPE_FIELD,
     FLAG_OVERRIDE,
     FLAG_SOLICITED,
     NO_ADDRESS,
+    SOURCE_MAC_FIELD,
     UNSPECIFIED,
 )
 from ferrolb.protocols.arp_ndp.ndp import NdMessage, decode_nd, encode_nd
@@ -39,7 +41,7 @@ class Request(NamedTuple):
 def read_request(frame: bytes) -> Request | None:
     """Decode a client's valid ARP or NDP request; None if it is a probe or an announcement."""
     is_broadcast = bool(frame[0] & 1)
-    if frame[12:14] == ETHERTYPE_ARP:
+    if frame[ETHERTYPE_FIELD] == ETHERTYPE_ARP:
         packet = decode_arp(frame)
         if packet.sender_ip in (NO_ADDRESS, packet.target_ip):
             return None
@@ -47,7 +49,9 @@ def read_request(frame: bytes) -> Request | None:
     message = decode_nd(frame)
     if not is_client_solicitation(message, frame):
         return None
-    return Request(message.target, message.source, message.link_layer or frame[6:12], is_broadcast)
+    return Request(
+        message.target, message.source, message.link_layer or frame[SOURCE_MAC_FIELD], is_broadcast
+    )
 
 
 def answer_for(mac: MacAddress, request: Request, own: Interface) -> Reply:

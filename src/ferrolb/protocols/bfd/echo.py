@@ -14,6 +14,11 @@ if TYPE_CHECKING:
 _UDP: Final = 17
 _CS6: Final = 0xC0
 
+_IPV4_VERSION_IHL: Final = 0x45
+_IPV4_HEADER_BYTES: Final = 20
+_DATAGRAM_BYTES: Final = 12
+"""The UDP header and a discriminator."""
+
 
 class Echo:
     """Schedules BFD echo packets, and detects their loss.
@@ -59,13 +64,15 @@ class Echo:
 def encode_echo(address: IPAddress, discriminator: int) -> bytes:
     """Return an IP packet from and to `address`; the kernel fills in the IPv4 header's checksum."""
     addresses = 2 * address.packed
-    size = 12
+    size = _DATAGRAM_BYTES
     head = struct.pack("!HHH", ECHO_PORT, ECHO_PORT, size)
     payload = discriminator.to_bytes(4)
     # 65536 is 1 modulo 65535, so the words can be summed as one number (RFC 1071)
     checksum = 0xFFFF - (int.from_bytes(addresses + head + payload) + _UDP + size) % 0xFFFF
     if address.version == 4:
-        header = struct.pack("!BBH4xBB2x", 0x45, _CS6, 20 + size, TTL, _UDP)
+        header = struct.pack(
+            "!BBH4xBB2x", _IPV4_VERSION_IHL, _CS6, _IPV4_HEADER_BYTES + size, TTL, _UDP
+        )
     else:
         header = struct.pack("!IHBB", 6 << 28 | _CS6 << 20, size, _UDP, TTL)
     return header + addresses + head + checksum.to_bytes(2) + payload

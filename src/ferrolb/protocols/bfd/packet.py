@@ -20,6 +20,10 @@ _MULTIPOINT: Final = 0x01
 _CACHED: Final = 256
 """The size of the cache of decoded packets: a session that is up repeats the same one."""
 
+_VERSION_SHIFT: Final = 5
+_STATE_SHIFT: Final = 6
+_DIAGNOSTIC_MASK: Final = 0x1F
+
 
 class BfdError(WireError):
     """The packet must be discarded."""
@@ -49,8 +53,8 @@ def encode_control(packet: ControlPacket) -> bytes:
     """Encode a BFD control packet as a UDP payload."""
     flags = _POLL * packet.is_poll | _FINAL * packet.is_final | _DEMAND * packet.is_demand
     return _LAYOUT.pack(
-        _VERSION << 5 | packet.diagnostic,
-        packet.state << 6 | flags,
+        _VERSION << _VERSION_SHIFT | packet.diagnostic,
+        packet.state << _STATE_SHIFT | flags,
         packet.detect_mult,
         _LAYOUT.size,
         packet.my_discriminator,
@@ -71,9 +75,9 @@ def decode_control(data: bytes) -> ControlPacket:
     if len(data) < _LAYOUT.size:
         raise BfdError(f"it has only {len(data)} bytes")
     first, flags, detect_mult, length, mine, yours, tx, rx, echo = _LAYOUT.unpack_from(data)
-    state = State(flags >> 6)
-    if first >> 5 != _VERSION:
-        raise BfdError(f"its version is {first >> 5}")
+    state = State(flags >> _STATE_SHIFT)
+    if first >> _VERSION_SHIFT != _VERSION:
+        raise BfdError(f"its version is {first >> _VERSION_SHIFT}")
     if not _LAYOUT.size <= length <= len(data):
         raise BfdError(f"its length field is {length}, its size {len(data)}")
     if not detect_mult:
@@ -88,7 +92,7 @@ def decode_control(data: bytes) -> ControlPacket:
         raise BfdError("it uses authentication, which a BFDProfile cannot configure")
     return ControlPacket(
         state=state,
-        diagnostic=first & 0x1F,
+        diagnostic=first & _DIAGNOSTIC_MASK,
         detect_mult=detect_mult,
         my_discriminator=mine,
         your_discriminator=yours,

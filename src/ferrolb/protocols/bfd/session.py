@@ -40,6 +40,8 @@ _UNKNOWN_PEER: Final = ControlPacket(
 )
 """What is assumed of the peer before its first packet (section 6.8.1)."""
 
+_MAX_DETECT_MULT: Final = 255
+
 
 class Session:
     """The state machine of one BFD session. Packets and time come in; packets to send go out."""
@@ -89,7 +91,7 @@ class Session:
     @property
     def detect_mult(self) -> int:
         """The Detect Mult in our BFD packets: the configured one, raised after packet loss."""
-        return min(self.settings.detect_mult + self._loss.extra_mult, 255)
+        return min(self.settings.detect_mult + self._loss.extra_mult, _MAX_DETECT_MULT)
 
     @property
     def detection_time_us(self) -> int:

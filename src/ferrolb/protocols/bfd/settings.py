@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.protocols.bfd.constants import TTL
 
 if TYPE_CHECKING:
     from ferrolb.model import BfdProfile
+
+_DEFAULT_INTERVAL_MS: Final = 300
+_DEFAULT_ECHO_INTERVAL_MS: Final = 50
+_DEFAULT_DETECT_MULT: Final = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,10 +37,10 @@ def settings_of(profile: BfdProfile, *, is_multihop: bool) -> Settings:
     """
     echo_interval_ms = None if is_multihop else profile.echo_interval_ms
     return Settings(
-        desired_min_tx_us=1000 * (profile.transmit_interval_ms or 300),
-        required_min_rx_us=1000 * (profile.receive_interval_ms or 300),
-        detect_mult=profile.detect_multiplier or 3,
-        echo_interval_us=1000 * (echo_interval_ms or 50),
+        desired_min_tx_us=1000 * (profile.transmit_interval_ms or _DEFAULT_INTERVAL_MS),
+        required_min_rx_us=1000 * (profile.receive_interval_ms or _DEFAULT_INTERVAL_MS),
+        detect_mult=profile.detect_multiplier or _DEFAULT_DETECT_MULT,
+        echo_interval_us=1000 * (echo_interval_ms or _DEFAULT_ECHO_INTERVAL_MS),
         minimum_ttl=(profile.minimum_ttl or 1) if is_multihop else TTL,
         is_echo=profile.is_echo and not is_multihop,
         is_passive=profile.is_passive,

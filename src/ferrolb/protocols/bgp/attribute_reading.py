@@ -30,6 +30,9 @@ if TYPE_CHECKING:
 
 _T = AttributeType
 
+_LOOPBACK_OCTET: Final = 127
+_FIRST_MULTICAST_OCTET: Final = 224
+
 
 class Handling(IntEnum):
     """RFC 7606's handling of a bad attribute, the mildest first; a reset raises `BgpError`."""
@@ -241,7 +244,7 @@ def _has_length(rule: _Rule, length: int) -> bool:
 
 def _is_host(value: bytes) -> bool:
     """Return whether a next hop can be a host's address (RFC 4271 section 6.3)."""
-    return 0 < value[0] < 224 and value[0] != 127
+    return 0 < value[0] < _FIRST_MULTICAST_OCTET and value[0] != _LOOPBACK_OCTET
 
 
 def _number(value: bytes | None) -> int | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from ipaddress import IPv4Address
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.protocols.bgp.as_path import Segment, encode_as_path, needs_as4_path
 from ferrolb.protocols.bgp.constants import (
@@ -17,6 +17,8 @@ from ferrolb.protocols.bgp.constants import (
 
 if TYPE_CHECKING:
     from ferrolb.model import Community, IPAddress
+
+_MAX_ONE_OCTET_LENGTH: Final = 255
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -80,7 +82,7 @@ def encode_attributes(attributes: PathAttributes, terms: SessionTerms) -> bytes:
 
 def encode_attribute(kind: AttributeType, flags: int, value: bytes) -> bytes:
     """Put flags, type and length before a value."""
-    if len(value) > 255:
+    if len(value) > _MAX_ONE_OCTET_LENGTH:
         length = len(value).to_bytes(2, "big")
         return bytes((flags | EXTENDED_LENGTH, kind)) + length + value
     return bytes((flags, kind, len(value))) + value

@@ -27,6 +27,12 @@ _NOTIFICATION: Final = 0x4000
 _RESTART_TIME: Final = 0x0FFF
 _FORWARDING: Final = 0x80
 
+_NEXT_HOP_ENTRY_BYTES: Final = 6
+"""NLRI AFI, NLRI SAFI and next hop AFI (RFC 8950)."""
+
+_RESTART_ENTRY_BYTES: Final = 4
+"""AFI, SAFI and flags (RFC 4724 section 3)."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GracefulRestart:
@@ -93,7 +99,10 @@ def decode_capabilities(values: list[tuple[int, bytes]]) -> Capabilities:
         if _LENGTHS.get(code, len(value)) != len(value):
             raise malformed(f"capability {code} of {len(value)} bytes")
         found.setdefault(code, []).append(value)
-    families = [(int.from_bytes(value[:2], "big"), value[3]) for value in found.get(1, ())]
+    families = [
+        (int.from_bytes(value[:2], "big"), value[3])
+        for value in found.get(CapabilityCode.MULTIPROTOCOL, ())
+    ]
     four_octet_as = found.get(CapabilityCode.FOUR_OCTET_AS)
     next_hops = b"".join(found.get(CapabilityCode.EXTENDED_NEXT_HOP, ()))
     return Capabilities(
@@ -103,7 +112,8 @@ def decode_capabilities(values: list[tuple[int, bytes]]) -> Capabilities:
         has_route_refresh=CapabilityCode.ROUTE_REFRESH in found,
         has_extended_message=CapabilityCode.EXTENDED_MESSAGE in found,
         has_extended_next_hop=any(
-            next_hops[at : at + 6] == _IPV4_BY_IPV6 for at in range(0, len(next_hops), 6)
+            next_hops[at : at + _NEXT_HOP_ENTRY_BYTES] == _IPV4_BY_IPV6
+            for at in range(0, len(next_hops), _NEXT_HOP_ENTRY_BYTES)
         ),
         graceful_restart=_decode_restart(found.get(CapabilityCode.GRACEFUL_RESTART, [b""])[-1]),
     )
@@ -135,12 +145,12 @@ def _encode_restart(restart: GracefulRestart) -> bytes:
 
 def _decode_restart(value: bytes) -> GracefulRestart | None:
     """Decode the Graceful Restart capability; None if its length is wrong."""
-    if len(value) % 4 != 2:
+    if len(value) % _RESTART_ENTRY_BYTES != 2:
         return None
     head = int.from_bytes(value[:2], "big")
     forwarding = (
         (int.from_bytes(value[at : at + 2], "big"), value[at + 2])
-        for at in range(2, len(value), 4)
+        for at in range(2, len(value), _RESTART_ENTRY_BYTES)
         if value[at + 3] & _FORWARDING
     )
     return GracefulRestart(

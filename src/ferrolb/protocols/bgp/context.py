@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.protocols.bgp.constants import RETRY_FIRST_S
 from ferrolb.protocols.bgp.routes import Routes
@@ -13,6 +13,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ferrolb.protocols.bgp.negotiation import PeerSettings
+
+_MAX_DOUBLINGS: Final = 16
 
 
 @dataclass(slots=True, kw_only=True)
@@ -40,6 +42,6 @@ class Context:
 
     def retry_after_s(self) -> float:
         """Count a failure, and return the backoff before the next attempt."""
-        doubled = RETRY_FIRST_S * (1 << min(self.failures, 16))
+        doubled = RETRY_FIRST_S * (1 << min(self.failures, _MAX_DOUBLINGS))
         self.failures += 1
         return min(doubled, self.settings.connect_time_s) * self.jitter()

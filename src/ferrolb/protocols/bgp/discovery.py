@@ -16,6 +16,9 @@ _SOLICITATION: Final = 133
 _ADVERTISEMENT: Final = 134
 _SOLICITATION_BYTES: Final = 8
 _ADVERTISEMENT_BYTES: Final = 16
+_HOP_LIMIT: Final = 255
+_OPTION_UNIT_BYTES: Final = 8
+_ETH_ALEN: Final = 6
 
 
 def encode_router_solicitation(mac: bytes) -> bytes:
@@ -30,11 +33,15 @@ def encode_router_advertisement(mac: bytes) -> bytes:
 
 def is_router_advertisement(message: bytes, source: IPv6Address, *, hop_limit: int) -> bool:
     """Return whether a message is a valid advertisement from this link (section 6.1.2)."""
-    if hop_limit != 255 or not source.is_link_local or message[:2] != bytes((_ADVERTISEMENT, 0)):
+    if (
+        hop_limit != _HOP_LIMIT
+        or not source.is_link_local
+        or message[:2] != bytes((_ADVERTISEMENT, 0))
+    ):
         return False
     at = _ADVERTISEMENT_BYTES
     while at + 1 < len(message) and message[at + 1]:
-        at += 8 * message[at + 1]
+        at += _OPTION_UNIT_BYTES * message[at + 1]
     return at == len(message)
 
 
@@ -50,4 +57,4 @@ def other_end(addresses: Iterable[IPv4Interface | IPv6Interface]) -> IPv4Address
 
 def _source_option(mac: bytes) -> bytes:
     """Encode NDP's source link-layer address option; empty on links other than Ethernet."""
-    return b"\x01\x01" + mac if len(mac) == 6 else b""
+    return b"\x01\x01" + mac if len(mac) == _ETH_ALEN else b""

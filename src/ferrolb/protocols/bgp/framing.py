@@ -30,6 +30,9 @@ _LENGTHS: Final = {
 }
 """Least and most bytes of each message (RFC 4271 section 4, RFC 2918, RFC 8654 section 4)."""
 
+_LENGTH_FIELD: Final = slice(16, 18)
+_TYPE_OFFSET: Final = 18
+
 
 def encode_message(kind: MessageType, body: bytes = b"") -> bytes:
     """Put the header before a body."""
@@ -82,14 +85,20 @@ class Framer:
         if marker != MARKER:
             raise _error(HeaderError.NOT_SYNCHRONIZED, "the marker is not all ones")
         if not HEADER_BYTES <= length <= self.max_bytes:
-            raise _error(HeaderError.BAD_LENGTH, f"message of {length} bytes", header[16:18])
+            raise _error(
+                HeaderError.BAD_LENGTH, f"message of {length} bytes", header[_LENGTH_FIELD]
+            )
         try:
             kind = MessageType(number)
         except ValueError:
-            raise _error(HeaderError.BAD_TYPE, f"message type {number}", header[18:]) from None
+            raise _error(
+                HeaderError.BAD_TYPE, f"message type {number}", header[_TYPE_OFFSET:]
+            ) from None
         least, most = _LENGTHS[kind]
         if not least <= length <= most:
-            raise _error(HeaderError.BAD_LENGTH, f"{kind.name} of {length} bytes", header[16:18])
+            raise _error(
+                HeaderError.BAD_LENGTH, f"{kind.name} of {length} bytes", header[_LENGTH_FIELD]
+            )
         return kind, length
 
 

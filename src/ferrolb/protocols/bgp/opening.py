@@ -25,6 +25,7 @@ _EXTENDED_TYPE: Final = b"\xff"
 """The parameter type that marks extended optional parameters (RFC 9072 section 2)."""
 
 _MAX_16: Final = 2**16 - 1
+_FIRST_PARAMETER_TYPE_FIELD: Final = slice(10, 11)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,7 +74,9 @@ def decode_open(body: bytes) -> OpenMessage:
         largest = VERSION.to_bytes(2, "big")
         raise _error(OpenError.UNSUPPORTED_VERSION, f"version {version}", largest)
     try:
-        capabilities = _read_parameters(reader, is_extended=body[10:11] == _EXTENDED_TYPE)
+        capabilities = _read_parameters(
+            reader, is_extended=body[_FIRST_PARAMETER_TYPE_FIELD] == _EXTENDED_TYPE
+        )
     except TruncatedError as error:
         raise malformed(f"optional parameters: {error}") from error
     if capabilities.four_octet_as is not None:

@@ -7,6 +7,7 @@ from ipaddress import IPv4Address, IPv6Address
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.protocols.bgp.constants import (
+    EXTENDED_LENGTH,
     OPTIONAL,
     AddressFamily,
     AttributeType,
@@ -24,6 +25,11 @@ FAMILIES: Final = {family.value: family for family in AddressFamily}
 _NEXT_HOP_BYTES: Final = {AddressFamily.IPV4: (4, 16, 32), AddressFamily.IPV6: (16, 32)}
 """Valid next hop lengths by family. 32 is a global and a link-local address (RFC 2545 section
 3); IPv4 routes may have IPv6 next hops (RFC 8950)."""
+
+_AFI_SAFI_BYTES: Final = 3
+_NEXT_HOP_OFFSET: Final = 4
+_REACH_FIXED_BYTES: Final = 5
+"""AFI, SAFI, the next hop's length and the reserved octet (RFC 4760 section 3)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +54,7 @@ def long_attribute(kind: AttributeType, value: bytes) -> bytes:
 
     So its overhead does not depend on how many prefixes there are.
     """
-    return bytes((OPTIONAL | 0x10, kind)) + len(value).to_bytes(2, "big") + value
+    return bytes((OPTIONAL | EXTENDED_LENGTH, kind)) + len(value).to_bytes(2, "big") + value
 
 
 def unreach_header(family: AddressFamily) -> bytes:
@@ -63,19 +69,19 @@ def decode_reach(value: bytes) -> Reachable | None:
         BgpError: its prefixes cannot be found, so nothing can be withdrawn either (RFC 7606
             sections 5.3 and 7.11).
     """
-    if len(value) < 5:
+    if len(value) < _REACH_FIXED_BYTES:
         raise _error(f"MP_REACH_NLRI of {len(value)} bytes")
     family = FAMILIES.get((int.from_bytes(value[:2], "big"), value[2]))
     if family is None:
         return None
-    length = value[3]
-    if length not in _NEXT_HOP_BYTES[family] or len(value) < 5 + length:
+    length = value[_AFI_SAFI_BYTES]
+    if length not in _NEXT_HOP_BYTES[family] or len(value) < _REACH_FIXED_BYTES + length:
         raise _error(f"next hop of {length} bytes for {family.name}")
-    hop = value[4 : 4 + length]
+    hop = value[_NEXT_HOP_OFFSET : _NEXT_HOP_OFFSET + length]
     next_hop: IPAddress = IPv4Address(hop) if length == 4 else IPv6Address(hop[:16])
     if length == 32 and next_hop.is_unspecified:
         next_hop = IPv6Address(hop[16:])
-    return Reachable(family, next_hop, _prefixes(value, 5 + length, family))
+    return Reachable(family, next_hop, _prefixes(value, _REACH_FIXED_BYTES + length, family))
 
 
 def decode_unreach(value: bytes) -> tuple[AddressFamily, list[Prefix]] | None:
@@ -84,10 +90,10 @@ def decode_unreach(value: bytes) -> tuple[AddressFamily, list[Prefix]] | None:
     Raises:
         BgpError: as in `decode_reach`.
     """
-    if len(value) < 3:
+    if len(value) < _AFI_SAFI_BYTES:
         raise _error(f"MP_UNREACH_NLRI of {len(value)} bytes")
     family = FAMILIES.get((int.from_bytes(value[:2], "big"), value[2]))
-    return None if family is None else (family, _prefixes(value, 3, family))
+    return None if family is None else (family, _prefixes(value, _AFI_SAFI_BYTES, family))
 
 
 def _prefixes(value: bytes, start: int, family: AddressFamily) -> list[Prefix]:

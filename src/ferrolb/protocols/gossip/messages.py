@@ -44,6 +44,9 @@ _U32_MAX: Final = 0xFFFF_FFFF
 _TEXT_MAX_BYTES: Final = 1024
 """Longest error text accepted from another member; it is never shown."""
 
+_IPV4_BYTES: Final = 4
+_IPV6_BYTES: Final = 16
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Ping:
@@ -380,9 +383,9 @@ def _node(fields: _Fields, name: bytes) -> NodeName:
 @lru_cache(maxsize=_IPS_CACHED)
 def _ip(packed: bytes) -> IPAddress:
     """Parse a packed host address; an IPv4-mapped one becomes IPv4."""
-    if len(packed) == 4:
+    if len(packed) == _IPV4_BYTES:
         address: IPAddress = IPv4Address(packed)
-    elif len(packed) == 16:
+    elif len(packed) == _IPV6_BYTES:
         wide = IPv6Address(packed)
         address = wide.ipv4_mapped or wide
     else:
@@ -393,11 +396,14 @@ def _ip(packed: bytes) -> IPAddress:
 
 
 def _address(fields: _Fields, ip: bytes, port: bytes) -> SocketAddress:
-    return SocketAddress(_ip(_bytes_field(fields, ip, 16)), _integer(fields, port, _U16_MAX))
+    return SocketAddress(
+        _ip(_bytes_field(fields, ip, _IPV6_BYTES)), _integer(fields, port, _U16_MAX)
+    )
 
 
 def _source(fields: _Fields) -> SocketAddress | None:
-    if not _bytes_field(fields, b"SourceAddr", 16) or not _integer(fields, b"SourcePort", _U16_MAX):
+    packed = _bytes_field(fields, b"SourceAddr", _IPV6_BYTES)
+    if not packed or not _integer(fields, b"SourcePort", _U16_MAX):
         return None
     return _address(fields, b"SourceAddr", b"SourcePort")
 

@@ -30,40 +30,57 @@ _EXTENSIONS: Final = {0xC7: 1, 0xC8: 2, 0xC9: 4}
 _ARRAYS: Final = {0xDC: 2, 0xDD: 4}
 _MAPS: Final = {0xDE: 2, 0xDF: 4}
 
+_POSITIVE_FIXINT_LIMIT: Final = 0x80
+_FIXMAP: Final = 0x80
+_FIXMAP_LAST: Final = 0x8F
+_FIXARRAY_LAST: Final = 0x9F
+_FIXRAW: Final = 0xA0
+_FIXRAW_LAST: Final = 0xBF
+_NEGATIVE_FIXINT: Final = 0xE0
+_FIX_COUNT_MASK: Final = 0x0F
+_FIXRAW_SIZE_MASK: Final = 0x1F
+_UINT8: Final = b"\xcc"
+_UINT16: Final = b"\xcd"
+_UINT32: Final = b"\xce"
+_INT16: Final = b"\xd1"
+_INT32: Final = b"\xd2"
+_RAW16: Final = b"\xda"
+_RAW32: Final = b"\xdb"
+
 
 def pack_map(*fields: bytes) -> bytes:
     """Encode a map of fewer than 16 fields, each a name and its value, encoded."""
-    return bytes([0x80 | len(fields)]) + b"".join(fields)
+    return bytes([_FIXMAP | len(fields)]) + b"".join(fields)
 
 
 def pack_unsigned(value: int) -> bytes:
     """Encode a field of an unsigned type, at most 32 bits."""
-    if value < 0x80:
+    if value < _POSITIVE_FIXINT_LIMIT:
         return bytes([value])
     if value < 0x100:
-        return b"\xcc" + bytes([value])
+        return _UINT8 + bytes([value])
     if value < 0x1_0000:
-        return b"\xcd" + value.to_bytes(2, "big")
-    return b"\xce" + value.to_bytes(4, "big")
+        return _UINT16 + value.to_bytes(2, "big")
+    return _UINT32 + value.to_bytes(4, "big")
 
 
 def pack_signed(value: int) -> bytes:
     """Encode a field of a signed type whose value is not negative and has at most 31 bits."""
-    if value < 0x80:
+    if value < _POSITIVE_FIXINT_LIMIT:
         return bytes([value])
     if value < 0x8000:
-        return b"\xd1" + value.to_bytes(2, "big")
-    return b"\xd2" + value.to_bytes(4, "big")
+        return _INT16 + value.to_bytes(2, "big")
+    return _INT32 + value.to_bytes(4, "big")
 
 
 def pack_raw(value: bytes) -> bytes:
     """Encode a string or bytes."""
     size = len(value)
     if size < 32:
-        return bytes([0xA0 | size]) + value
+        return bytes([_FIXRAW | size]) + value
     if size < 0x1_0000:
-        return b"\xda" + size.to_bytes(2, "big") + value
-    return b"\xdb" + size.to_bytes(4, "big") + value
+        return _RAW16 + size.to_bytes(2, "big") + value
+    return _RAW32 + size.to_bytes(4, "big") + value
 
 
 def read_map(reader: Reader) -> dict[bytes, Scalar]:
@@ -97,8 +114,8 @@ def read_raw_size(reader: Reader, name: bytes) -> int:
 
 def _raw_size(reader: Reader) -> int:
     head = reader.u8()
-    if 0xA0 <= head <= 0xBF:
-        return head & 0x1F
+    if _FIXRAW <= head <= _FIXRAW_LAST:
+        return head & _FIXRAW_SIZE_MASK
     if head in _RAW:
         return reader.integer(_RAW[head])
     raise MalformedError(DropReason.MALFORMED, f"{head:#x} begins no string")
@@ -106,8 +123,8 @@ def _raw_size(reader: Reader) -> int:
 
 def _map_size(reader: Reader) -> int:
     head = reader.u8()
-    if 0x80 <= head <= 0x8F:
-        return head & 0x0F
+    if _FIXMAP <= head <= _FIXMAP_LAST:
+        return head & _FIX_COUNT_MASK
     if head not in _MAPS:
         raise MalformedError(DropReason.MALFORMED, f"{head:#x} does not begin a map")
     size = reader.integer(_MAPS[head])
@@ -118,11 +135,11 @@ def _map_size(reader: Reader) -> int:
 
 def _value(reader: Reader, depth: int) -> Scalar:
     head = reader.u8()
-    if head < 0x80:
+    if head < _POSITIVE_FIXINT_LIMIT:
         return head
-    if 0xA0 <= head <= 0xBF:
-        return reader.take(head & 0x1F)
-    if head >= 0xE0:
+    if _FIXRAW <= head <= _FIXRAW_LAST:
+        return reader.take(head & _FIXRAW_SIZE_MASK)
+    if head >= _NEGATIVE_FIXINT:
         return head - 0x100
     if head in _RAW:
         return reader.take(reader.integer(_RAW[head]))
@@ -154,10 +171,10 @@ def _container_size(reader: Reader, head: int) -> int:
 
     Each takes at least a byte, so the data's length bounds them.
     """
-    if head <= 0x8F:
-        return 2 * (head & 0x0F)
-    if head <= 0x9F:
-        return head & 0x0F
+    if head <= _FIXMAP_LAST:
+        return 2 * (head & _FIX_COUNT_MASK)
+    if head <= _FIXARRAY_LAST:
+        return head & _FIX_COUNT_MASK
     if head in _ARRAYS:
         return reader.integer(_ARRAYS[head])
     if head in _MAPS:

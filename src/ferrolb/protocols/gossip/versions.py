@@ -20,6 +20,8 @@ It has the lowest, highest and current version of memberlist's protocol, then th
 application's protocol (the "delegate").
 """
 
+_MAX_VERSION: Final = 255
+
 
 class Versions(NamedTuple):
     """A member understands the versions from `least` to `highest`, and speaks `current`."""
@@ -62,7 +64,7 @@ def are_compatible(everybody: Set[bytes], alive: Set[bytes]) -> bool:
     asking = [vsn for vsn in alive if len(vsn) == _VSN_BYTES and any(vsn)]
     for versions_of in (protocol_versions, delegate_versions):
         least = max((versions_of(vsn).least for vsn in asking), default=0)
-        highest = min((versions_of(vsn).highest for vsn in asking), default=255)
+        highest = min((versions_of(vsn).highest for vsn in asking), default=_MAX_VERSION)
         if not all(least <= versions_of(vsn).current <= highest for vsn in everybody):
             return False
     return True

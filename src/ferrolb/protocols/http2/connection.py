@@ -65,6 +65,9 @@ _HEAD: Final = Struct(">BHBBL")
 _HEAD_BYTES: Final = _HEAD.size
 _SETTING: Final = Struct(">HL")
 _INTEGER: Final = Struct(">L")
+_STREAM_ID_MASK: Final = 0x7FFF_FFFF
+_PING_BYTES: Final = 8
+_PRIORITY_BYTES: Final = 5
 
 
 class Answer(NamedTuple):
@@ -179,7 +182,7 @@ class ClientConnection:
 
     def ping(self) -> None:
         """Queue a PING frame. Any frame that arrives then shows that the server is alive."""
-        self._send(PING, bytes(8))
+        self._send(PING, bytes(_PING_BYTES))
 
     def on_read(self, stream: int, size: int) -> None:
         """Note consumed bytes of a response; send a WINDOW_UPDATE after half a window."""
@@ -215,7 +218,7 @@ class ClientConnection:
             if body + size > end:
                 break
             start = body + size
-            self._on_frame(kind, flags, stream & 0x7FFF_FFFF, data[body:start], events)
+            self._on_frame(kind, flags, stream & _STREAM_ID_MASK, data[body:start], events)
         self._rest = data[start:]
         return events
 
@@ -265,7 +268,7 @@ class ClientConnection:
         if self._headers is None:
             block = _strip_padding(body, flags)
             if flags & PRIORITY:
-                block = block[5:]
+                block = block[_PRIORITY_BYTES:]
         else:
             first, before, begun = self._headers
             if stream != first:
@@ -324,7 +327,7 @@ class ClientConnection:
     def _on_goaway(self, reader: Reader, events: list[Event]) -> None:
         """Handle GOAWAY: reset the streams that the server has not processed (6.8)."""
         self.is_leaving = True
-        last = reader.u32() & 0x7FFF_FFFF
+        last = reader.u32() & _STREAM_ID_MASK
         code = reader.u32()
         if code == HTTP_1_1_REQUIRED or (code == PROTOCOL_ERROR and not self._has_responded):
             self.wants_http1 = True

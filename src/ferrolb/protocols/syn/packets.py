@@ -23,6 +23,9 @@ _MSS: Final = struct.pack("!BBH", 2, 4, 1220)
 _IPV4: Final = struct.Struct("!BxH2xHBBH")  # version, length, flags, TTL, protocol, checksum
 _IPV6: Final = struct.Struct("!B3xHBB")  # version, length, next header, hop limit
 _SEGMENT: Final = struct.Struct("!HHIIBBHH2x")  # ports, numbers, size, flags, window, checksum
+_IPV4_VERSION_IHL: Final = 0x45
+_IPV6_VERSION_BYTE: Final = 0x60
+_WINDOW: Final = 1024
 
 
 class Attempt(NamedTuple):
@@ -45,12 +48,12 @@ class Attempt(NamedTuple):
     def _packet(self, sequence: int, flags: int, options: bytes) -> bytes:
         ends = self.source + self.destination
         size = _SEGMENT.size + len(options)
-        tcp = (self.source_port, self.port, sequence, 0, size // 4 << 4, flags, 1024)
+        tcp = (self.source_port, self.port, sequence, 0, size // 4 << 4, flags, _WINDOW)
         covered = ends + struct.pack("!HH", _TCP, size) + _SEGMENT.pack(*tcp, 0) + options
         segment = _SEGMENT.pack(*tcp, _checksum(covered)) + options
         if len(self.source) == 16:
-            return _IPV6.pack(0x60, size, _TCP, _HOPS) + ends + segment
-        ip = (0x45, HEADER_BYTES[4] + size, _DONT_FRAGMENT, _HOPS, _TCP)
+            return _IPV6.pack(_IPV6_VERSION_BYTE, size, _TCP, _HOPS) + ends + segment
+        ip = (_IPV4_VERSION_IHL, HEADER_BYTES[4] + size, _DONT_FRAGMENT, _HOPS, _TCP)
         return _IPV4.pack(*ip, _checksum(_IPV4.pack(*ip, 0) + ends)) + ends + segment
 
 

@@ -11,16 +11,9 @@ from tests.nodes.conftest import MACHINE, ROOT
 
 from ferrolb.sandbox.oci import Image, ImageConfig, pack_layer, write_archive
 
-RELEASES = {
-    "2b5a57b": "2b5a57b",
-    "3294fa1": "3294fa1",
-    "0.2.0": r"HEAD^{/^Release 0\.2\.0}",
-    "0.3.0": r"HEAD^{/^Release 0\.3\.0}",
-    "0.4.0": r"HEAD^{/^Release 0\.4\.0}",
-    "0.5.0": r"HEAD^{/^Release 0\.5\.0}",
-    "0.6.0": r"HEAD^{/^Release 0\.6\.0}",
-    "ed630a40": "ed630a40",
-    "0.7.0": r"HEAD^{/^Release 0\.7\.0}",
+_VERSIONS = re.findall(r"^## (\S+) \(\d", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
+RELEASES = {commit: commit for commit in ("2b5a57b", "3294fa1", "ed630a40")} | {
+    version: f"HEAD^{{/^Release {re.escape(version)}}}" for version in reversed(_VERSIONS)
 }
 """The revision of each. A clone may lack the tags."""
 ENTRYPOINT = ("/usr/bin/python3", "-S", "-m", "ferrolb")

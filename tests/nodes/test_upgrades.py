@@ -11,7 +11,9 @@ from tests.support.cluster import advertisement, pool, service, wait_until
 
 pytestmark = pytest.mark.alone
 
-WITH_RECORDS = ("0.6.0", "ed630a40", "0.7.0")
+EARLIER = [release for release in RELEASES if release != TAG]
+WITHOUT_RECORDS = ("2b5a57b", "3294fa1", "0.2.0", "0.3.0", "0.4.0", "0.5.0")
+WITH_RECORDS = [release for release in EARLIER if release not in WITHOUT_RECORDS]
 """Beside these releases no address moves, so no connection may break."""
 
 
@@ -38,7 +40,7 @@ def add_service(cluster, name):
     wait_until(f"{name} has an address", lambda: cluster.address(name))
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", EARLIER)
 def test_upgrade_and_rollback_lose_no_request_and_change_no_address(images, release, tmp_path):
     with running_nodes(tmp_path, images) as cluster:
         cluster.apply(manifest_of(release))

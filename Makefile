@@ -12,6 +12,7 @@ MODE ?= layer2
 API ?= dev
 ARGS ?=
 ARCH ?=
+MINUTES ?= 10
 PYTHON ?= python3
 OLDEST := 1.34.3
 BEFORE_OLDEST := 1.34.0
@@ -44,19 +45,18 @@ NODES = can-run-nodes envtest-build manifests $(IMAGE)
 # The parts of test-all, each with what it needs (scripts/run_parts.py).
 # Those that need Kubernetes come last, and wait for what is left of its build.
 # The simulations have a virtual clock, so they can live on the CPU time that the labs leave.
-PARTS := manifests lab-programs:go +kubernetes-programs:go,nodes test +test-simulation test-lab:go,lab test-tools \
+PARTS := manifests lab-programs:go +kubernetes-programs:go,nodes test +test-simulation +site test-lab:go,lab test-tools \
   test-ui:browser test-kernel-short:guest envtest:go test-nodes:go,nodes test-kubeadm:go,nodes
+RELEASE_PARTS = $(PARTS) test-upgrades:go,nodes test-newest:go,nodes
 # conda-forge has the oldest version ready-made. To compile the pinned one would add a quarter of an hour.
 KUBERNETES_OF_PARTS = $(if $(FERROLB_KUBERNETES)$(FERROLB_ENVTEST_DIR),,$(if $(call has,micromamba),$(call with_kubernetes,$(OLDEST))))
 
-HELP := awk -f scripts/help.awk
-SUITES := $(shell sed -nE '/@ Long suites$$/,$$s/^test-([a-z0-9-]+):.*/\1/p' Makefile)
 .PHONY: $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
 
 ##@ Start
 
 help: ## List the targets; ALL=1 describes every one
-	@$(HELP) -v all=$(ALL) Makefile
+	@awk -f scripts/help.awk -v all=$(ALL) Makefile
 
 setup: all-packages kubectl ## Install .venv, and as root on Debian the packages of all tests
 
@@ -108,9 +108,8 @@ test: lab-packages kubectl check ## Run the checks, the quick tests and one lab;
 test-all: setup ## Run all of CI that this machine can, and list what it cannot
 	@$(KUBERNETES_OF_PARTS) $(BIN)/python scripts/run_parts.py $(PARTS)
 
-test-long: $(addprefix test-,$(filter $(SUITES),$(SUITE))) ## Run a suite that CI leaves out: SUITE=upgrades; lists them without
-	@$(if $(SUITE),,$(HELP) -v suites=1 Makefile)
-	@$(if $(filter-out $(SUITES),$(SUITE)),$(HELP) -v suites=1 Makefile; echo "error: unknown SUITE" >&2; exit 2)
+test-long: $(if $(SUITE),setup,$(STAMP)) ## List the long suites' results; SUITE=NAME or SUITE=due runs some
+	@$(KUBERNETES_OF_PARTS) $(BIN)/python scripts/long_suites.py $(SUITE)
 
 test-simulation: kubectl ### simulated clusters and property tests, all in memory
 	@$(call run_tests,$(SIMULATIONS))
@@ -140,6 +139,17 @@ test-kubeadm: $(NODES) ### kubeadm makes a cluster as the manual says, and the n
 	scripts/build_nodes.sh kubeadm
 	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qsx -rsf tests/kubeadm/test_short.py $(ARGS)
 
+test-kubernetes: $(NODES) ### Kubernetes' own tests of LoadBalancer Services (as root, needs Go)
+	scripts/build_nodes.sh agnhost network.test
+	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_kubernetes.py $(ARGS)
+
+test-cgroups: can-run-nodes envtest-build ### one node with a static Pod, for an emulated machine with the other version of cgroups (as root)
+	@unshare --mount --net $(BIN)/python -m tests.nodes.static_pod
+
+test-manual: check lab-programs $(NODES) test-kubeadm ### those tests of test-all that read the manual (as root, needs Go)
+	@$(RUN_PYTEST) -m manual $(QUICK) $(SIMULATIONS) $(LABS) $(TOOLS)
+	@FERROLB_TEST_API=real FERROLB_TEST_NODES=1 $(RUN_PYTEST) -m manual tests/envtest tests/nodes
+
 test-programs: lab-programs kubernetes-programs ### build or fetch every program of others that test-all needs, once (needs Go)
 
 kubernetes-programs: envtest-build
@@ -167,9 +177,6 @@ has-metallb:
 
 bench: setup manifests ## Measure beside MetalLB, and write docs/benchmarks.md
 	@$(IN_VENV) $(BIN)/python -m bench $(ARGS)
-
-bench-failover: setup ### measure failovers for three hours, into docs/long-runs.md; resumes if restarted
-	@$(IN_VENV) $(BIN)/python -m bench.failover $(ARGS)
 
 profile: setup build/py-spy/.set-up ### where the programs spend their time in a case of `bench`; ARGS="speakers --phase start"
 	@export PATH="$(CURDIR)/build/py-spy/bin:$$PATH"; $(IN_VENV) $(BIN)/python -m bench.profiling $(ARGS)
@@ -256,87 +263,88 @@ push: can-push ### push the image that `make image` wrote (needs skopeo): REGIST
 publish: can-push can-build-image $(STAMP) ### build, sign and push a whole release: REGISTRY=registry.example/net KEY=cosign.key; REBUILD=1
 	@$(BIN)/python scripts/publish.py "$${REGISTRY-}" "$${KEY-}" --rebuild "$${REBUILD:-0}" $(ARGS)
 
-release: ### collect changes/ into CHANGELOG.md, set the version, commit and tag: VERSION=1.2.3
-	@$(PYTHON) scripts/release.py "$${VERSION-}"
+release: setup ### set the version, run the tests that this tree has not passed, and tag it: VERSION=1.2.3
+	@$(KUBERNETES_OF_PARTS) $(BIN)/python scripts/release.py "$${VERSION-}" $(RELEASE_PARTS)
 
 clean: ### remove everything that make made
 	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .coverage .coverage.* .run dist build
 
 ##@ Long suites
 # Each target test-NAME from here on is also `make test-long SUITE=NAME`. One line adds a suite.
+# Its description begins with its time on two cores, and its needs (scripts/run_parts.py).
 
-test-cgroups: can-run-nodes envtest-build ; @unshare --mount --net $(BIN)/python -m tests.nodes.static_pod ## one node with a static Pod, on the cgroups of this machine (as root)
-test-churn: setup ; @$(LONG) $(RUN_PYTEST) -s tests/lab/test_churn.py ## memory and metric series while 14,000 Services come and go (as root); SPEAKERS=1
-test-connections: $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_{connections,placement,busy_rollouts}.py ## open connections through restarts, upgrades and reboots, in both modes of kube-proxy (as root)
-test-forwarding: $(NODES) ; @$(LONG) FERROLB_TRIAL_MINUTES=$(MINUTES) $(RUN_PYTEST) -s tests/simulation/test_lanes.py tests/{simulation,lab,nodes}/test_forwarding*.py ## nodes that do not serve, rollouts beside MetalLB, and an hour of routine (as root); MINUTES=60
-test-healthy: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real FERROLB_TRIAL_MINUTES=$(or $(MINUTES),30) FERROLB_TRIAL_SEED=$(SEED) $(RUN_PYTEST) -s -m long tests/envtest/test_healthy.py ## everyday changes in generated clusters harm no other Service (needs Go); MINUTES=30 SEED=1
-test-edits: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) tests/{property,lab}/test_file_edits.py tests/lab/test_one_address.py ## 2,000 edits of a file, twenty in a lab, and a shared address with kube-proxy (as root)
-test-manifests: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/nodes/test_{manifests,bgp,bfd,from_frr_k8s,last_valid}.py ## MetalLB's manifests with our images, on real nodes (as root)
-test-network-managers: setup ; @$(RUN_PYTEST) tests/network_managers ## vip and a speaker beside systemd-networkd, NetworkManager and firewalld (as root on Debian)
-test-replies: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/{lab,nodes}/test_replies.py ## reply-via and answer-ping in a lab, and on real nodes in both modes of kube-proxy (as root)
-test-rootless: setup ; @$(IN_VENV) scripts/test_rootless.sh $(ARGS) ## the tests that make networks, without any right (root gives all of them up)
-test-switch: has-metallb $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_switch.py ## from MetalLB in FERROLB_METALLB_DIR to FerroLB and back, under traffic (as root)
-test-upgrades: $(NODES) ; @$(RUN_PYTEST) tests/nodes/test_upgrades.py ## from each earlier release to this one and back, under traffic (as root)
-test-vip: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) -s tests/lab/test_vip_members.py tests/envtest/test_vip*.py ## vip under systemd, with expiring certificates, other keys and earlier releases (as root)
+test-churn: setup ; @$(LONG) $(RUN_PYTEST) -s tests/lab/test_churn.py ## [10 min, lab] memory and metric series while 14,000 Services come and go; SPEAKERS=1
+test-connections: $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_{connections,placement,busy_rollouts}.py ## [16 min, go, nodes] open connections through restarts, upgrades and reboots, in both modes of kube-proxy
+test-forwarding: $(NODES) ; @$(LONG) FERROLB_TRIAL_MINUTES=$(MINUTES) $(RUN_PYTEST) -s tests/simulation/test_lanes.py tests/{simulation,lab,nodes}/test_forwarding*.py ## [40 min, go, nodes] nodes that do not serve, rollouts beside MetalLB, and routine without false alarms; MINUTES=10
+test-healthy: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real FERROLB_TRIAL_MINUTES=$(MINUTES) FERROLB_TRIAL_SEED=$(SEED) $(RUN_PYTEST) -s -m long tests/envtest/test_healthy.py ## [15 min, go, lab] everyday changes in generated clusters harm no other Service; MINUTES=10 SEED=1
+test-edits: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) tests/{property,lab}/test_file_edits.py tests/lab/test_one_address.py ## [25 min, go, lab] 2,000 edits of a file, twenty in a lab, and a shared address with kube-proxy
+test-manifests: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/nodes/test_{manifests,bgp,bfd,from_frr_k8s,last_valid}.py ## [20 min, go, nodes] MetalLB's manifests with our images, on real nodes
+test-network-managers: setup ; @$(RUN_PYTEST) tests/network_managers ## [15 min, debian, lab] vip and a speaker beside systemd-networkd, NetworkManager and firewalld
+test-replies: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/{lab,nodes}/test_replies.py ## [6 min, go, nodes] reply-via and answer-ping in a lab, and on real nodes in both modes of kube-proxy
+test-rootless: setup ; @$(IN_VENV) scripts/test_rootless.sh $(ARGS) ## [30 min, go, lab] the tests that make networks, without any right (root gives all of them up)
+test-switch: has-metallb $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_switch.py ## [4 min, go, nodes, metallb] from MetalLB to FerroLB and back, under traffic
+test-upgrades: $(NODES) ; @$(RUN_PYTEST) tests/nodes/test_upgrades.py ## [25 min, go, nodes] from each earlier release to this one and back, under traffic
+test-vip: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) -s tests/lab/test_vip_members.py tests/envtest/test_vip*.py ## [20 min, go, lab, debian] vip under systemd, with expiring certificates, other keys and earlier releases
 
-test-announcements: has-metallb setup ## the same generated edits for MetalLB's speakers from FERROLB_METALLB_DIR and for ours (as root); SEQUENCES=12 SEED=0
+test-announcements: has-metallb setup ## [20 min, lab, metallb] the same generated edits for MetalLB's speakers and for ours; SEQUENCES=12 SEED=0
 	@FERROLB_SEQUENCES=$(or $(SEQUENCES),12) FERROLB_TRIAL_SEED=$(SEED) $(RUN_PYTEST) -s tests/interop/test_announcements.py
 
-test-assignments: has-metallb setup ## the same generated edits for MetalLB's controller from FERROLB_METALLB_DIR and for ours; SEQUENCES=300
+test-assignments: has-metallb setup ## [11 min, metallb] the same generated edits for MetalLB's controller and for ours; SEQUENCES=300
 	@$(IN_VENV) FERROLB_SEQUENCES=$(or $(SEQUENCES),300) $(BIN)/pytest -qs tests/interop/test_assignments.py $(ARGS)
 
-test-dead-endpoints: $(NODES) ## --drop-dead-endpoints in 2,000 stories, through 20 cut cables, and in kubeadm's cluster (as root)
+test-dead-endpoints: $(NODES) ## [30 min, go, nodes] --drop-dead-endpoints in 2,000 stories, through 20 cut cables, and in kubeadm's cluster
 	scripts/build_nodes.sh kubeadm
 	@for file in simulation/test_dead_nodes nodes/test_dead_endpoints kubeadm/test_dead_endpoints; do \
 	  $(LONG) $(RUN_PYTEST) -s tests/$$file.py; \
 	done
 
-test-fresh-debian: can-run-nodes envtest-build manifests ## the README's commands in a fresh Debian 13, and its image on real nodes (as root)
+test-fresh-debian: can-run-nodes envtest-build manifests ## [75 min, go, nodes, debian] the README's commands in a fresh Debian 13, and its image on real nodes
 	scripts/setup.sh $(VENV) fresh
 	@$(RUN_PYTEST) --durations=0 tests/fresh_debian/test_readme.py
 
-test-kernel: setup ## speakers on bonds, VLANs, Open vSwitch, IPVS and VRFs, in a guest with Debian's kernel (as root on amd64, needs Go)
+test-kernel: setup ## [5 min, go, guest] speakers on bonds, VLANs, Open vSwitch, IPVS and VRFs, in a guest with Debian's kernel
 	scripts/build_envtest.sh
 	@scripts/test_kernel.sh $(ARGS)
 
-test-kubeadm-long: can-run-nodes $(IMAGE) ## kubeadm's cluster through upgrades, power losses and new nodes (as root, needs micromamba); ARGS="-k reboot"
+test-kubeadm-long: can-run-nodes $(IMAGE) ## [45 min, go, nodes, micromamba] kubeadm's cluster through upgrades, power losses and new nodes; ARGS="-k reboot"
 	for version in $(BEFORE_OLDEST) $(OLDEST); do \
 	  export $(call with_kubernetes,$$version); scripts/build_envtest.sh; scripts/build_nodes.sh backend kube-scheduler kubelet kubeadm; \
 	done
 	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(call with_kubernetes,$(BEFORE_OLDEST)) \
 	  FERROLB_UPGRADE_DIR=$(call programs_of,$(OLDEST)) $(BIN)/pytest -vs -rsf --durations=0 tests/kubeadm/test_long.py $(ARGS)
 
-test-kubernetes: $(NODES) ## Kubernetes' own tests of LoadBalancer Services (as root, needs Go)
-	scripts/build_nodes.sh agnhost network.test
-	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_kubernetes.py $(ARGS)
+test-newest: ## [40 min, go, nodes] envtest, test-nodes, test-kubernetes and test-kubeadm on Kubernetes 1.37
+	unset KUBEBUILDER_ASSETS; $(MAKE) -k FERROLB_KUBERNETES= FERROLB_ENVTEST_DIR= envtest test-nodes test-kubernetes test-kubeadm
 
-test-newest: envtest test-nodes test-kubernetes test-kubeadm ## envtest, test-nodes, test-kubernetes and test-kubeadm on Kubernetes 1.37 (as root, needs Go)
-
-test-observer: has-metallb $(NODES) ## the observers beside MetalLB from FERROLB_METALLB_DIR (as root); MINUTES=60 SEED=1 BGP=native
+test-observer: has-metallb $(NODES) ## [15 min, go, nodes, metallb] the observers beside MetalLB; MINUTES=10 SEED=1 BGP=native
 	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(MINUTES) \
 	  FERROLB_TRIAL_SEED=$(SEED) FERROLB_TRIAL_BGP=$(BGP) $(BIN)/pytest -qs -rsf tests/nodes/test_trial.py $(ARGS)
 
-test-older-kubernetes: $(NODES) ## controller and speakers on Kubernetes 1.25 and 1.29 (as root, needs micromamba)
+test-older-kubernetes: $(NODES) ## [10 min, go, nodes, micromamba] controller and speakers on Kubernetes 1.25 and 1.29
 	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) scripts/test_older_kubernetes.sh $(ARGS)
 
-test-oldest: ## envtest, test-nodes, test-kubernetes and test-kubeadm on Kubernetes 1.34 (as root, needs micromamba)
-	$(call with_kubernetes,$(OLDEST)) $(MAKE) envtest test-nodes test-kubernetes test-kubeadm
-
-test-ovn: kubectl ## failover, restarts, maintenance, reply-via and ping on OVN (as root on Debian)
+test-ovn: kubectl ## [5 min, debian, lab] failover, restarts, maintenance, reply-via and ping on OVN
 	scripts/setup.sh $(VENV) lab tests ovn
 	@$(RUN_PYTEST) tests/ovn
 
-test-podman: setup ## `make image` and the Containerfile with podman (as root on Debian)
+test-podman: setup ## [5 min, debian] `make image` and the Containerfile with podman
 	scripts/setup.sh $(VENV) fresh podman
 	@$(RUN_PYTEST) tests/fresh_debian/test_podman.py
 
-test-publish: can-run-nodes envtest-build ## publish, verify, copy to a second registry, and install from there (as root)
+test-publish: can-run-nodes envtest-build ## [5 min, go, nodes] publish, verify, copy to a second registry, and install from there
 	scripts/setup.sh $(VENV) emulator
 	@$(IN_VENV) FERROLB_TEST_NODES=1 $(BIN)/pytest -q tests/nodes/test_publish.py $(ARGS)
 
-test-pythons: setup ## the commands' tests with conda-forge's oldest and newest supported Python (needs micromamba); PYTHONS=3.13
+test-pythons: setup ## [5 min, micromamba] the commands' tests with conda-forge's oldest and newest supported Python; PYTHONS=3.13
 	@$(IN_VENV) scripts/test_pythons.sh $(PYTHONS)
 
-test-variants: $(NODES) ## the repetitions and variants that CI leaves out (as root, needs Go)
-	$(LONG) $(MAKE) -k test test-simulation test-lab test-tools envtest test-kubernetes
-	@$(LONG) FERROLB_TEST_NODES=1 $(RUN_PYTEST) -m long tests/nodes
+# The repetitions and variants that CI leaves out, without the files that have a suite of their own.
+IN_OTHER_SUITES := $(addprefix tests/,property/test_file_edits envtest/test_healthy envtest/test_vip \
+  $(addprefix simulation/test_,dead_nodes forwarding lanes) \
+  $(addprefix lab/test_,churn file_edits forwarding one_address replies vip_members) \
+  $(addprefix nodes/test_,bfd bgp busy_rollouts forwarding from_frr_k8s last_valid manifests placement))
+VARIANTS := $(LONG) PYTEST_ADDOPTS="$(addprefix --deselect=,$(IN_OTHER_SUITES))"
+
+test-variants: ; @$(VARIANTS) $(MAKE) -k test test-simulation test-tools ## [30 min, lab] all repetitions of test, test-simulation and test-tools
+test-variants-lab: ; @$(VARIANTS) $(MAKE) test-lab ## [50 min, go, lab] test-lab with all routers and faults
+test-variants-real: ; @$(VARIANTS) $(MAKE) -k envtest test-nodes test-kubernetes ## [50 min, go, nodes] all variants, and the whole contract, on a real API server and real nodes

@@ -1,17 +1,31 @@
-"""Make a release: what `make release VERSION=1.2.3` runs.
+"""Make a release: release.py VERSION PART...; `make release VERSION=1.2.3` runs it.
 
-Moves the fragments of `changes/` into `CHANGELOG.md`, sets the version, commits and tags. It pushes
-nothing. If it refuses or fails, the repository is unchanged.
+Commits the new version, runs the parts that this tree has not passed, and tags only when all have.
+A second call resumes. It pushes nothing.
 """
 
+import os
 import re
-import subprocess
 import sys
-import textwrap
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final
 
+import results
+from changelog import (
+    CHANGELOG,
+    UNRELEASED,
+    FragmentError,
+    fragment_files,
+    unreleased_version,
+    write_section,
+)
+from release_gate import missing_parts, rerun_targets
+from results import GitError, git
+from run_parts import Part, parse_part, run_parts, say
 from version import (
     CHART,
     IMAGE_FILES,
@@ -26,16 +40,6 @@ from version import (
     source_digest,
 )
 
-_CHANGELOG: Final = ROOT / "CHANGELOG.md"
-_KINDS: Final = {
-    "highlight": "Highlights",
-    "action": "Required actions",
-    "added": "Added",
-    "changed": "Changed",
-    "removed": "Removed",
-    "fixed": "Fixed",
-}
-"""The heading for each kind of fragment, in the changelog's order."""
 _VERSION: Final = re.compile(r"\.".join(["(0|[1-9][0-9]{0,8})"] * 3))
 
 
@@ -43,36 +47,32 @@ class ReleaseError(Exception):
     """No release was made; the text says why."""
 
 
-class _Fragment(NamedTuple):
-    kind: str
-    group: str
-    """The text of its heading, which for a fix is the symptom; empty if it has none."""
-    entries: list[str]
+def release(version: str, parts: Sequence[Part]) -> None:
+    """Set `version`, run the missing parts, and tag the tree if it has passed them all."""
+    _check_version(version)
+    _check_repository(version)
+    if variable := results.selecting_variable():
+        raise ReleaseError(f"unset {variable}: a release needs all tests")
+    _commit_version(version)
+
+    os.environ.pop("MAKEFLAGS", None)  # such as --ignore-errors
+    os.environ["FERROLB_TEST_STRICT"] = "1"
+    tree = results.current_tree()
+    run_parts(missing_parts(parts, tree), partial(results.record, tree))
+
+    _check_repository(version)  # hours have passed
+    tree = results.current_tree()
+    if missing := ", ".join(part.target for part in missing_parts(parts, tree)):
+        raise ReleaseError(
+            f"this tree has not passed {missing}\n"
+            "  The same command resumes. To resume on another machine, commit tests/results.tsv."
+        )
+    _commit_and_tag(version, rerun_targets(parts, tree))
 
 
-def release(version: str) -> None:
-    """Commit and tag `version`."""
-    if _numbers(version) <= _numbers(last_release()):
+def _check_version(version: str) -> None:
+    if _numbers(version) <= _numbers(last_release()) and version != unreleased_version():
         raise ReleaseError(f"{version} is not newer than the last release, {last_release()}")
-    _check_repository(f"v{version}")
-    fragments = _read_fragments()
-    start = _git("rev-parse", "HEAD")
-    versioned = [*IMAGE_FILES, CHART / "Chart.yaml", VERSION_FILE]
-    touched = [_CHANGELOG, *versioned, RELEASED_DIGEST, *fragments]
-    before = {path: path.read_bytes() for path in touched if path.exists()}
-    try:
-        _write(version, fragments)
-        _git("add", "--", *touched)
-        _git("commit", "--message", f"Release {version}")
-        _git("tag", "--annotate", "--message", f"Release {version}", f"v{version}")
-    except BaseException:  # also Ctrl-C at a prompt for the signing key
-        for path in touched:
-            if path in before:
-                path.write_bytes(before[path])
-            else:
-                path.unlink(missing_ok=True)
-        _git("reset", "--quiet", start)
-        raise
 
 
 def _numbers(version: str) -> tuple[int, ...]:
@@ -82,85 +82,72 @@ def _numbers(version: str) -> tuple[int, ...]:
     return tuple(map(int, found.groups()))
 
 
-def _check_repository(tag: str) -> None:
+def _check_repository(version: str) -> None:
     if not (ROOT / ".git").exists():
         raise ReleaseError(f"{ROOT} is not a git repository")
-    if changed := _git("status", "--porcelain", "--untracked-files=normal"):
+    if changed := results.uncommitted_changes():
         raise ReleaseError(f"commit or remove these changes first:\n{changed}")
-    if _git("tag", "--list", tag):
-        raise ReleaseError(f"the tag {tag} exists already")
+    if git("tag", "--list", f"v{version}"):
+        raise ReleaseError(f"the tag v{version} exists already")
 
 
-def _read_fragments() -> dict[Path, _Fragment]:
-    paths = sorted((ROOT / "changes").glob("[!.]*"))
-    return {path: _read_fragment(path) for path in paths if path.name != "README.md"}
+def _commit_version(version: str) -> None:
+    """Make the tree what will be released, but for the date. The fragments stay until then."""
+    files = [CHANGELOG, *IMAGE_FILES, CHART / "Chart.yaml", VERSION_FILE, RELEASED_DIGEST]
+    with _rollback_on_failure(files):
+        write_section(version, UNRELEASED)
+        for path in IMAGE_FILES:
+            path.write_text(manifest_for(image_name(version), path), encoding="utf-8")
+        set_chart_version(CHART, version, version)
+        set_version(VERSION_FILE, version)
+        RELEASED_DIGEST.write_text(f"{source_digest()}\n", encoding="utf-8")
+        if results.uncommitted_changes():
+            git("add", "--", *files)
+            git("commit", "--message", f"Prepare the release of {version}")
 
 
-def _read_fragment(path: Path) -> _Fragment:
-    kind = Path(path.stem).suffix.removeprefix(".")
-    if path.suffix != ".md" or kind not in _KINDS:
-        raise ReleaseError(f"changes/{path.name}: name it TOPIC.{{{','.join(_KINDS)}}}.md")
-    group, text = "", path.read_text(encoding="utf-8").strip()
-    if text.startswith("# "):
-        group, _, text = text.removeprefix("# ").partition("\n")
-    if not text:
-        raise ReleaseError(f"changes/{path.name} has no entry")
-    if kind == "fixed" and not group:
-        raise ReleaseError(f"changes/{path.name}: begin it with the line '# SYMPTOM'")
-    return _Fragment(kind, group.strip(), re.split(r"\n\s*\n", text.strip()))
+def _commit_and_tag(version: str, reruns: list[str]) -> None:
+    message = f"Release {version}"
+    if reruns:
+        message += f"\n\nPassed only on a rerun: {', '.join(reruns)}"
+    fragments = fragment_files()
+    files = [CHANGELOG, results.FILE, *fragments]
+    with _rollback_on_failure(files):
+        write_section(version, f"{datetime.now(UTC):%Y-%m-%d}")
+        for path in fragments:
+            path.unlink()
+        git("add", "--", *files)
+        git("commit", "--message", message)
+        git("tag", "--annotate", "--message", message, f"v{version}")
+    say(message)
 
 
-def _write(version: str, fragments: dict[Path, _Fragment]) -> None:
-    old = _CHANGELOG.read_text(encoding="utf-8") if _CHANGELOG.exists() else "# Changelog\n"
-    title, heading, releases = old.partition("\n## ")
-    section = f"\n## {version} ({datetime.now(UTC):%Y-%m-%d})\n{_notes(fragments)}"
-    _CHANGELOG.write_text(title + section + heading + releases, encoding="utf-8")
-    for path in fragments:
-        path.unlink()
-    for path in IMAGE_FILES:
-        path.write_text(manifest_for(image_name(version), path), encoding="utf-8")
-    set_chart_version(CHART, version, version)
-    set_version(VERSION_FILE, version)
-    RELEASED_DIGEST.write_text(f"{source_digest()}\n", encoding="utf-8")
-
-
-def _notes(fragments: dict[Path, _Fragment]) -> str:
-    """Return the entries by kind and group, with links that start at the repository's root."""
-    notes = ""
-    for kind, heading in _KINDS.items():
-        groups: dict[str, list[str]] = {}
-        for fragment in fragments.values():
-            if fragment.kind == kind:
-                groups.setdefault(fragment.group, []).extend(fragment.entries)
-        if groups:
-            notes += f"\n### {heading}\n"
-        for group in sorted(groups, key=bool):  # entries without a group come first
-            notes += f"\n#### {group}\n\n" if group else "\n"
-            for entry in groups[group]:
-                notes += f"- {textwrap.indent(entry, '  ').lstrip()}\n"
-    return notes.replace("](../", "](") or "\nNo user-visible changes.\n"
-
-
-def _git(*arguments: str | Path) -> str:
-    done = subprocess.run(
-        ["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False
-    )
-    if done.returncode:
-        raise ReleaseError(f"git {arguments[0]} failed: {(done.stderr or done.stdout).strip()}")
-    return done.stdout.rstrip()
-
-
-def main(arguments: list[str]) -> int:
-    """Run, and return the exit status."""
-    version = " ".join(arguments)
+@contextmanager
+def _rollback_on_failure(files: list[Path]) -> Iterator[None]:
+    start = git("rev-parse", "HEAD")
+    before = {path: path.read_bytes() for path in files if path.exists()}
     try:
-        release(version)
-    except (ReleaseError, OSError) as error:
+        yield
+    except BaseException:  # also Ctrl-C at a prompt for the signing key
+        for path in files:
+            if path in before:
+                path.write_bytes(before[path])
+            else:
+                path.unlink(missing_ok=True)
+        git("reset", "--quiet", start)
+        raise
+
+
+def main(version: str, *parts: str) -> int:
+    """Run, and return the exit status."""
+    try:
+        release(version, [parse_part(part) for part in parts])
+    except (ReleaseError, FragmentError, GitError, OSError) as error:
         sys.stderr.write(f"error: {error}\n")
         return 1
-    sys.stdout.write(f"Committed and tagged v{version}. To publish it: git push --follow-tags\n")
+    say(f"Committed and tagged v{version}. To publish it: git push --follow-tags")
     return 0
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(main(*sys.argv[1:]))

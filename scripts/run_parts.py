@@ -14,9 +14,10 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from ferrolb.sandbox.lab import Problem, check_machine, check_real_nodes
 
@@ -29,11 +30,19 @@ def _debian_root() -> str:
     return "" if os.geteuid() == 0 and shutil.which("apt-get") else "needs root on Debian"
 
 
+def _metallb() -> str:
+    is_named = os.environ.get("FERROLB_METALLB_DIR")
+    return "" if is_named else "needs MetalLB's controller and speaker in FERROLB_METALLB_DIR"
+
+
 _MAKE: Final = ("make", "--no-print-directory")
 _LOWEST_PRIORITY: Final = 19
 
 OBSTACLES: Final[dict[str, Callable[[], str]]] = {
     "go": lambda: "" if shutil.which("go") else "needs Go",
+    "micromamba": lambda: "" if shutil.which("micromamba") else "needs micromamba",
+    "metallb": _metallb,
+    "debian": _debian_root,
     "lab": lambda: _first(check_machine()),
     "nodes": lambda: _first(check_real_nodes() or check_machine()),
     "browser": lambda: "needs Chromium" if not shutil.which("chromium") and _debian_root() else "",
@@ -42,30 +51,67 @@ OBSTACLES: Final[dict[str, Callable[[], str]]] = {
 """For each need, what says why this machine does not meet it; empty if it does."""
 
 
-def main(parts: list[str]) -> int:
-    """Run the parts, print the summary, and return the exit status."""
+class Part(NamedTuple):
+    """A target of the Makefile, and the keys of `OBSTACLES` that it needs."""
+
+    target: str
+    needs: tuple[str, ...] = ()
+    is_in_background: bool = False
+
+    def obstacles(self) -> str:
+        """Return why this machine cannot run the part; empty if it can."""
+        return "; ".join(why for need in self.needs if (why := OBSTACLES[need]()))
+
+
+class Outcome(NamedTuple):
+    """How a part ended."""
+
+    target: str
+    has_passed: bool
+    seconds: float
+
+
+def parse_part(word: str) -> Part:
+    """Read `[+]TARGET[:NEED,...]`."""
+    target, _, needs = word.removeprefix("+").partition(":")
+    return Part(target, tuple(filter(None, needs.split(","))), word.startswith("+"))
+
+
+def run_parts(parts: Iterable[Part], on_end: Callable[[Outcome], None] = lambda _: None) -> int:
+    """Run the parts, print the summary, and return the exit status.
+
+    `on_end` hears of each part as soon as it ends, unless a signal has ended it.
+    """
     passed: list[str] = []
     left_out: list[str] = []
     failed: list[str] = []
-    with ExitStack() as stack:
-        running: dict[str, subprocess.Popen[bytes]] = {}
+
+    def await_end(part: Part, process: subprocess.Popen[bytes]) -> None:
+        began = time.monotonic()
+        status = process.wait()
+        seconds = time.monotonic() - began
+        remark = "in the background" if part.is_in_background else f"{seconds:.0f} s"
+        (failed if status else passed).append(f"{part.target}: {remark}")
+        if status >= 0:
+            on_end(Outcome(part.target, status == 0, seconds))
+
+    with ThreadPoolExecutor() as threads, ExitStack() as stack:
+        background: list[Future[None]] = []
         for part in parts:
-            target, _, needs = part.removeprefix("+").partition(":")
-            if reasons := [why for need in needs.split(",") if need and (why := OBSTACLES[need]())]:
-                left_out.append(f"{target}: {'; '.join(reasons)}")
+            if obstacles := part.obstacles():
+                left_out.append(f"{part.target}: {obstacles}")
                 continue
-            _say(f"== make {target}")
-            if part.startswith("+"):
-                running[target] = stack.enter_context(_in_background(target))
-                continue
-            began = time.monotonic()
-            status = subprocess.run([*_MAKE, target], check=False).returncode
-            (failed if status else passed).append(f"{target}: {time.monotonic() - began:.0f} s")
-        for target, process in running.items():
-            (failed if process.wait() else passed).append(f"{target}: in the background")
+            say(f"== make {part.target}")
+            if part.is_in_background:
+                process = stack.enter_context(_in_background(part.target))
+                background.append(threads.submit(await_end, part, process))
+            else:
+                await_end(part, stack.enter_context(subprocess.Popen([*_MAKE, part.target])))
+        for ending in background:
+            ending.result()
     for title, lines in {"passed": passed, "left out": left_out, "FAILED": failed}.items():
         if lines:
-            _say(f"== {title}", *lines)
+            say(f"== {title}", *lines)
     return 1 if failed or (left_out and os.environ.get("FERROLB_TEST_STRICT")) else 0
 
 
@@ -88,10 +134,11 @@ def _in_background(target: str) -> Iterator[subprocess.Popen[bytes]]:
                 os.killpg(process.pid, signal.SIGTERM)
 
 
-def _say(*lines: str) -> None:
+def say(*lines: str) -> None:
+    """Print lines before the next part prints its own."""
     sys.stdout.writelines(f"{line}\n" for line in lines)
     sys.stdout.flush()
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(run_parts(map(parse_part, sys.argv[1:])))

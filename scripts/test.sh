@@ -8,6 +8,8 @@ cd "$(dirname "$0")/.."
 read -ra pytest <<<"${PYTEST:-.venv/bin/pytest}"
 pytest+=(-q --durations=5)
 
-"${pytest[@]}" -m "not alone" -n "$(($(nproc) + ${EXTRA_WORKERS:-0}))" --dist=loadfile --no-loadscope-reorder "$@"
+status=0
+"${pytest[@]}" -m "not alone" -n "$(($(nproc) + ${EXTRA_WORKERS:-0}))" --dist=loadfile --no-loadscope-reorder "$@" || status=$?
 mapfile -t timed < <(grep -rl --include='test_*.py' 'pytest\.mark\.alone' "$@" | sort)
-[ ${#timed[@]} = 0 ] || "${pytest[@]}" -m alone "${timed[@]}"
+[ ${#timed[@]} = 0 ] || "${pytest[@]}" -m alone "${timed[@]}" || status=$?
+exit "$status"

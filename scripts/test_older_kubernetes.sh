@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs tests/older_kubernetes on each older version: test_older_kubernetes.sh [PYTEST ARGUMENT...]
-# Kubernetes comes from conda-forge. FERROLB_KUBERNETES names other versions, separated by spaces.
+# Kubernetes comes from conda-forge. VERSIONS names other versions, separated by spaces.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-read -ra versions <<<"${FERROLB_KUBERNETES:-1.25.3 1.29.4}"
+read -ra versions <<<"${VERSIONS:-1.25.3 1.29.4}"
 unset KUBEBUILDER_ASSETS # its programs would take precedence
 
 failed=()

@@ -2,7 +2,10 @@
 
 import gc
 import os
+import re
 from collections.abc import Generator, Iterator
+from functools import cache
+from pathlib import Path
 
 import pytest
 import structlog
@@ -38,11 +41,23 @@ def pytest_collection() -> Generator[None, object, object]:
         gc.enable()
 
 
+@cache
+def _reads_manual(test_file: Path) -> bool:
+    """Whether a test file has a page's name in a string, or imports a reader of pages."""
+    return bool(re.search(r'\.md"|\.(manual|examples) import ', test_file.read_text()))
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Mark the tests for `make test-manual`."""
+    if _reads_manual(item.path):
+        item.add_marker(pytest.mark.manual)
+
+
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Leave the tests marked `long` to the long profile."""
     for item in items:
         if not IS_LONG and item.get_closest_marker("long"):
-            item.add_marker(pytest.mark.skip(reason="left to `make test-long SUITE=variants`"))
+            item.add_marker(pytest.mark.skip(reason="left to the long suites"))
 
 
 @pytest.fixture

@@ -1,7 +1,7 @@
 """One real node runs a static Pod, loses power, runs it again, and leaves no control group.
 
 It needs no API server, so it also fits an emulated machine with the other version of cgroups.
-`make test-long SUITE=cgroups` runs it, in mount and network namespaces of its own.
+`make test-cgroups` runs it, in mount and network namespaces of its own.
 """
 
 import asyncio

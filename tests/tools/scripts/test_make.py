@@ -1,4 +1,4 @@
-"""`make help`, `make test-long`, the parts of `make test-all`, and the download of manifests."""
+"""`make help`, the parts of `make test-all`, and the download of manifests."""
 
 import hashlib
 import shutil
@@ -21,15 +21,6 @@ def test_the_help_fits_one_screen():
     lines = run("make", "help").stdout.splitlines()
     assert 10 < len(lines) < 24
     assert max(map(len, lines)) <= 80
-
-
-def test_a_long_suite_is_its_earlier_target_and_an_unknown_one_lists_them():
-    earlier = run("make", "-n", "test-rootless").stdout
-    assert "test_rootless.sh" in earlier
-    assert run("make", "-n", "test-long", "SUITE=rootless").stdout.startswith(earlier)
-    unknown = run("make", "test-long", "SUITE=all")
-    assert unknown.returncode
-    assert "  kubeadm-long " in unknown.stdout
 
 
 @pytest.mark.parametrize(

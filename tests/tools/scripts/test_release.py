@@ -1,18 +1,23 @@
 """`make release` and the tags of builds, in a repository that each test makes for itself."""
 
-import os
 import re
 import shutil
-import subprocess
 import sys
-from pathlib import Path
 
 import pytest
+from tests.support.small_repository import (
+    ROOT,
+    commit,
+    git,
+    make_repository,
+    run,
+    set_recipe,
+    targets_run_by,
+    write,
+)
 
 pytestmark = pytest.mark.rule("REL-1")
 
-ROOT = Path(__file__).parents[3]
-ENVIRONMENT = {"PATH": os.environ["PATH"], "PYTHON": sys.executable, "GIT_CONFIG_NOSYSTEM": "1"}
 FILES = {
     "src/ferrolb/__init__.py": '__version__ = "1.9.0"\n',
     "deploy/ferrolb-observer.yaml": "image: localhost/ferrolb:1.9.0\n",
@@ -23,29 +28,7 @@ FILES = {
     "changes/a.fixed.md": "# Routes are lost\n\nA fix\nof two lines.\n",
     "changes/b.added.md": "A [feature](../docs/b.md).\n",
 }
-COPIED = ("Makefile", ".gitignore", "scripts/release.py", "scripts/version.py", "scripts/image.py")
-
-
-def run(folder, *command, check=True):
-    return subprocess.run(
-        command, cwd=folder, env=ENVIRONMENT, capture_output=True, text=True, check=check
-    )
-
-
-def git(folder, *arguments):
-    return run(folder, "git", *arguments).stdout.strip()
-
-
-def write(folder, files):
-    for name, text in files.items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(text)
-
-
-def commit(folder, files):
-    write(folder, files)
-    git(folder, "add", ".")
-    git(folder, "commit", "-m", "Change")
+RELEASE = ("release", "VERSION=2.0.0")
 
 
 def tag_of_build(folder):
@@ -72,12 +55,7 @@ def notes_with(folder, fragments):
 
 @pytest.fixture
 def repository(tmp_path):
-    folder = tmp_path / "repository"
-    git(tmp_path, "init", folder)
-    git(folder, "config", "user.name", "Test")
-    git(folder, "config", "user.email", "test@example.org")
-    commit(folder, FILES | {name: (ROOT / name).read_text() for name in COPIED})
-    return folder
+    return make_repository(tmp_path / "repository", FILES)
 
 
 def test_release_sets_the_version_commits_and_tags(repository):
@@ -163,7 +141,79 @@ def test_unusable_fragment_is_refused(repository, name, text):
 def test_failure_of_git_is_rolled_back(repository, step):
     git(repository, "config", f"{step}.gpgSign", "true")
     git(repository, "config", "gpg.program", "false")
+    if step == "tag":  # the version and the passes stay
+        targets_run_by(repository, *RELEASE, passes=False)
+        assert git(repository, "log", "-1", "--format=%s") == "Prepare the release of 2.0.0"
     assert f"git {step} failed" in refusal(repository, "2.0.0")
+
+
+def test_gate_has_all_of_ci_and_the_site_newest_and_upgrades():
+    def parts(goal):
+        command = run(ROOT, "make", "--dry-run", goal).stdout.splitlines()[-1]
+        return set(re.findall(r" \+?([a-z-]+)", command.partition(".py")[2]))
+
+    assert {"test", "site"} < parts("test-all")
+    assert parts("release") == parts("test-all") | {"test-newest", "test-upgrades"}
+
+
+def test_parts_see_the_new_version_and_a_release_does_not_resume(repository, tmp_path):
+    assert targets_run_by(repository, *RELEASE) == ["test", "site"]
+    assert "2.0.0" in (tmp_path / "tested").read_text()
+    assert "rerun" not in git(repository, "log", "-1")
+    git(repository, "tag", "--delete", "v2.0.0")  # a clone may lack the tags
+    assert "not newer" in refusal(repository, "2.0.0")
+
+
+@pytest.fixture
+def failed_site(repository):
+    """A release in which `test` has passed and `site` has failed."""
+    set_recipe(repository, "site", "false")
+    done = run(repository, "make", *RELEASE, check=False)
+    assert done.returncode
+    assert "has not passed site" in done.stderr
+    assert git(repository, "tag") == ""
+    set_recipe(repository, "site", "true")
+    return repository
+
+
+def test_another_clone_repeats_only_the_failed_part_and_names_it(failed_site, tmp_path):
+    commit(failed_site, {})
+    identity = ("-c", "user.name=Test", "-c", "user.email=test@example.org")
+    git(tmp_path, "clone", *identity, failed_site, "clone")
+    assert targets_run_by(tmp_path / "clone", *RELEASE) == ["site"]
+    assert "Passed only on a rerun: site" in git(tmp_path / "clone", "tag", "-n9")
+
+
+@pytest.mark.parametrize(
+    ("changed", "repeated"),
+    [
+        ("docs/a.md", {"site", "test-manual"}),
+        ("src/ferrolb/README.md", {"site", "test"}),
+        ("tests/test_a.py", {"site", "test"}),
+    ],
+)
+def test_a_fix_repeats_the_parts_that_it_affects(failed_site, changed, repeated):
+    commit(failed_site, {changed: "new", "changes/late.added.md": "A late entry."})
+    assert set(targets_run_by(failed_site, *RELEASE)) == repeated
+    assert "rerun" not in git(failed_site, "log", "-1")
+    assert tag_of_build(failed_site) == "2.0.0"
+    changelog = (failed_site / "CHANGELOG.md").read_text()
+    assert changelog.count("## 2.0.0") == changelog.count("A late entry.") == 1
+
+
+@pytest.mark.parametrize(
+    ("recipe", "argument"),
+    [
+        ("true", "ARGS=-kone"),
+        ("false", "--ignore-errors"),
+        ("touch new", "--silent"),
+        ("touch new; git add new; git commit -m New", "--silent"),
+    ],
+)
+def test_a_narrowed_run_or_a_change_meanwhile_gives_no_tag(repository, recipe, argument):
+    set_recipe(repository, "test", recipe)
+    assert "error: " in run(repository, "make", *RELEASE, argument, check=False).stderr
+    assert git(repository, "tag") == ""
 
 
 def test_only_released_sources_have_the_tag_of_the_release_even_without_git(repository, tmp_path):

@@ -1,0 +1,129 @@
+"""The results of long suites and of a release's parts, which `tests/results.tsv` keeps.
+
+Lines are only appended, so git can merge the runs of several machines.
+"""
+
+import hashlib
+import os
+import stat
+import subprocess
+from datetime import UTC, datetime
+from typing import Final, NamedTuple
+
+from run_parts import Outcome
+from version import ROOT
+
+FILE: Final = ROOT / "tests" / "results.tsv"
+WITHOUT_RESULTS: Final = f":!{FILE.relative_to(ROOT)}"
+"""The pathspec of all other files."""
+
+_MANUAL: Final = (
+    "docs",
+    "changes",
+    "README.md",
+    "CHANGELOG.md",
+    "CONTRIBUTING.md",
+    "SECURITY.md",
+    "scripts/site",
+)
+_SELECTING: Final = ("ARGS", "PYTEST_ADDOPTS")
+_DIGEST_LENGTH: Final = 16
+
+
+class GitError(Exception):
+    """A git command failed; the text has its output."""
+
+
+class Tree(NamedTuple):
+    """The state of the working tree. The digests cover contents, so they survive a rebase."""
+
+    commit: str
+    """With `+` if there are uncommitted changes."""
+    code: str
+    manual: str
+
+
+class Run(NamedTuple):
+    """One line of the file."""
+
+    finished: str
+    target: str
+    result: str
+    seconds: str
+    commit: str
+    code: str
+    manual: str
+
+    @property
+    def has_passed(self) -> bool:
+        """Whether the target succeeded."""
+        return self.result == "passed"
+
+
+def git(*arguments: str | os.PathLike[str]) -> str:
+    """Run git in the repository, and return its output."""
+    done = subprocess.run(
+        ["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False
+    )
+    if done.returncode:
+        raise GitError(f"git {arguments[0]} failed: {(done.stderr or done.stdout).strip()}")
+    return done.stdout.rstrip()
+
+
+def uncommitted_changes() -> str:
+    """Return the files that differ from the last commit, apart from the results."""
+    return git("status", "--porcelain", "--untracked-files=normal", "--", WITHOUT_RESULTS)
+
+
+def current_tree() -> Tree:
+    """Return the commit and the digests of the files as they are now."""
+    return Tree(
+        commit=git("rev-parse", "--short=8", "HEAD") + ("+" if uncommitted_changes() else ""),
+        code=_digest(WITHOUT_RESULTS, *(f":!{path}" for path in _MANUAL)),
+        manual=_digest(*_MANUAL),
+    )
+
+
+def _digest(*pathspecs: str) -> str:
+    names = git("ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", *pathspecs)
+    digest = hashlib.sha256()
+    for name in sorted(names.split("\0")):
+        path = ROOT / name
+        if path.is_symlink() or path.is_file():
+            content = bytes(path.readlink()) if path.is_symlink() else path.read_bytes()
+            is_executable = bool(path.lstat().st_mode & stat.S_IXUSR)
+            digest.update(f"{name}\0{is_executable}\0{len(content)}\0".encode() + content)
+    return digest.hexdigest()[:_DIGEST_LENGTH]
+
+
+def selecting_variable() -> str | None:
+    """Return a variable that is set and may leave tests out. Such a run proves too little."""
+    return next((name for name in _SELECTING if os.environ.get(name)), None)
+
+
+def record(tree: Tree, outcome: Outcome) -> None:
+    """Append the outcome of a run that began on this tree."""
+    run = Run(
+        finished=f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}",
+        target=outcome.target,
+        result="passed" if outcome.has_passed else "FAILED",
+        seconds=f"{outcome.seconds:.0f}",
+        **tree._asdict(),
+    )
+    with FILE.open("a", encoding="utf-8") as file:
+        file.write("\t".join(run) + "\n")
+
+
+def runs_of(target: str) -> list[Run]:
+    """Return the recorded runs of a target, the oldest first."""
+    rows = (line.split() for line in FILE.read_text(encoding="utf-8").splitlines())
+    runs = [Run(*row) for row in rows if target in row]
+    return sorted(runs, key=lambda run: run.finished)
+
+
+def is_rerun(run: Run) -> bool:
+    """Return whether a run passed although its target has also failed on the same files."""
+    return run.has_passed and any(
+        not other.has_passed and other.code == run.code and other.manual == run.manual
+        for other in runs_of(run.target)
+    )

@@ -213,9 +213,9 @@ def for_same_cluster(asking: Asking, answer: Answer) -> Answer:
     """Return a diagnosis whose suggested shell commands carry the user's cluster options."""
     return replace(
         answer,
-        do=_for_same_cluster(asking, answer.do),
+        do=_add_cluster_options(asking, answer.do),
         causes=tuple(
-            replace(cause, do=_for_same_cluster(asking, cause.do)) for cause in answer.causes
+            replace(cause, do=_add_cluster_options(asking, cause.do)) for cause in answer.causes
         ),
     )
 
@@ -236,7 +236,7 @@ def print_answer(asking: Asking, answer: Answer) -> None:
     )
 
 
-def _for_same_cluster(asking: Asking, lines: tuple[str, ...]) -> tuple[str, ...]:
+def _add_cluster_options(asking: Asking, lines: tuple[str, ...]) -> tuple[str, ...]:
     """Add the user's `--kubeconfig`, `--context` and similar options to suggested commands.
 
     Without them, a pasted command could change a different cluster than the diagnosed one.

@@ -36,7 +36,7 @@ def complete_name(context: click.Context, kind: str, incomplete: str) -> list[st
     if resource.group == "metallb.io" or not resource.namespaced:
         objects = _read(context, resource, "")
         return matching((text_at(obj, "metadata", "name") for obj in objects), incomplete)
-    typed, chosen = incomplete.rpartition("/")[0], _asking(context).namespace
+    typed, chosen = incomplete.rpartition("/")[0], _asking_from_context(context).namespace
     objects = _read(context, resource, typed or chosen)
     if resource is SERVICES:
         objects = [obj for obj in objects if text_at(obj, "spec", "type") == "LoadBalancer"]
@@ -70,7 +70,7 @@ def matching(names: Iterable[str], incomplete: str) -> list[str]:
     )
 
 
-def _asking(context: click.Context) -> Asking:
+def _asking_from_context(context: click.Context) -> Asking:
     given = context.params
     chosen = {field.name: given[field.name] for field in fields(Asking) if given.get(field.name)}
     return Asking(**chosen, is_attended=False)
@@ -78,7 +78,7 @@ def _asking(context: click.Context) -> Asking:
 
 def _read(context: click.Context, resource: Resource, namespace: str) -> list[JsonObject]:
     async def read() -> list[JsonObject]:
-        async with timeout(_PATIENCE_S), _asking(context).open() as survey:
+        async with timeout(_PATIENCE_S), _asking_from_context(context).open() as survey:
             return await survey.read_objects(resource, Query(namespace=namespace))
 
     try:

@@ -55,7 +55,7 @@ def _is_installed(program: str) -> bool:
     return importlib.util.find_spec(_COMMANDS[program][0]) is not None
 
 
-def _only_on_linux(program: str) -> click.Command:
+def _linux_only_placeholder(program: str) -> click.Command:
     """Return a placeholder subcommand that fails with the message that it runs only on Linux."""
 
     def refuse() -> None:
@@ -82,7 +82,7 @@ class _Group(click.Group):
         if cmd_name not in _COMMANDS or not _is_installed(cmd_name):
             return super().get_command(ctx, cmd_name)
         if cmd_name in _LINUX_ONLY and sys.platform != "linux":
-            return _only_on_linux(cmd_name)
+            return _linux_only_placeholder(cmd_name)
         command = importlib.import_module(_COMMANDS[cmd_name][0]).command
         return command if isinstance(command, click.Command) else None
 

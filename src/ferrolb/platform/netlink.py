@@ -231,7 +231,7 @@ def decode_messages(data: bytes) -> list[Message]:
         message = _decode(kind, sequence, data[at + _HEADER.size : at + size])
         if message is not None:
             messages.append(message)
-        at += _aligned(size)
+        at += _align(size)
     return messages
 
 
@@ -348,8 +348,8 @@ def decode_attributes(body: bytes, start: int) -> Iterator[tuple[int, bytes]]:
         if not _ATTRIBUTE.size <= size <= len(body) - at:
             raise NetlinkError(f"attribute length {size} at {at} of {len(body)}")
         yield kind & _ATTRIBUTE_TYPE_MASK, body[at + _ATTRIBUTE.size : at + size]
-        at += _aligned(size)
+        at += _align(size)
 
 
-def _aligned(size: int) -> int:
+def _align(size: int) -> int:
     return (size + 3) & ~3

@@ -187,7 +187,7 @@ class ConfigurationReconciler:
         )
         advertisements = objects.load_advertisements(before.layer2, nodes={}, pools=pools)
         accepted = Accepted(pools.accepted, advertisements.accepted)
-        self._remember_what_goes(advertisements)
+        self._remember_replaced_configuration(advertisements)
         errors = (*pools.errors, *advertisements.errors, *self._file_errors)
         if self._bgp is not None:
             errors += self._bgp.load(objects, pools, before.bgp)
@@ -201,7 +201,7 @@ class ConfigurationReconciler:
         self.has_errors = bool(errors or self._unsaved)
         self._metrics.config_unsaved.set(sum(not version.is_saved for version in self._earlier))
         self._said.loaded(errors)
-        self._put(self._for_nodes(advertisements))
+        self._put(self._build_view(advertisements))
         return errors
 
     def expire(self) -> None:
@@ -222,7 +222,7 @@ class ConfigurationReconciler:
             return True
         self._metrics.updates.inc()
         if self._advertisements is not None and (changed := self._nodes.changed):
-            view = self._for_nodes(self._advertisements)
+            view = self._build_view(self._advertisements)
             # which former advertisements count depends on which were merged, and so on any Node
             self._replace(view, None if view.former else changed)
         return False
@@ -277,7 +277,7 @@ class ConfigurationReconciler:
         if self._view is not None:
             view = replace(
                 self._view,
-                members=self._electable(),
+                members=self._electable_speakers(),
                 foreign=foreign,
                 lost_interfaces=lost_interfaces,
                 fitness=self._fitness_for(self._view),
@@ -304,7 +304,7 @@ class ConfigurationReconciler:
         is_unaware = self._view is not None and not self._has_had_advertisements
         return frozenset({_EVERY_INTERFACE} if is_unaware else ())
 
-    def _electable(self) -> frozenset[NodeName] | None:
+    def _electable_speakers(self) -> frozenset[NodeName] | None:
         """Return the live speakers that may be elected to announce; None without gossip.
 
         While the L2Advertisement CRD is missing, running speakers use the advertisements that they
@@ -325,7 +325,7 @@ class ConfigurationReconciler:
             # the index over the pools goes along with the value, so an equal one is kept
             self._pools = pools
 
-    def _remember_what_goes(self, advertisements: AdvertisementConfig) -> None:
+    def _remember_replaced_configuration(self, advertisements: AdvertisementConfig) -> None:
         """Remember the pools and L2Advertisements that are being replaced, if the new ones differ.
 
         Decisions still consult them for a while, so that announcing has no gap during the change.
@@ -347,7 +347,7 @@ class ConfigurationReconciler:
             self._former = tuple(former.with_deletions(advertisements) for former in known)
             self._since = now
 
-    def _for_nodes(self, advertisements: AdvertisementConfig) -> View:
+    def _build_view(self, advertisements: AdvertisementConfig) -> View:
         """Evaluate the advertisements' node selectors, and return the `View` for decisions."""
         former = [earlier for earlier in self._former if self._now() < earlier.ends_at]
         labels = advertisements.node_labels.union(
@@ -370,7 +370,7 @@ class ConfigurationReconciler:
             view,
             pools=self._pools,
             routed_pools=self._routed_pools,
-            members=self._electable(),
+            members=self._electable_speakers(),
             foreign=self._foreign,
             lost_interfaces=self._lost_interfaces,
             fitness=self._fitness_for(view),
@@ -382,14 +382,14 @@ class ConfigurationReconciler:
 
     def _replace(self, view: View, changed: Collection[NodeName] | None = None) -> None:
         if view != self._view:
-            _log_unfollowed(view, before=self._view)
+            _log_ignored_annotations(view, before=self._view)
             self._view = view
             self._put_in_force(view, changed)
 
 
-def _log_unfollowed(view: View, *, before: View | None) -> None:
-    names = _unfollowed(view)
-    if names and (before is None or names != _unfollowed(before)):
+def _log_ignored_annotations(view: View, *, before: View | None) -> None:
+    names = _ignored_annotations(view)
+    if names and (before is None or names != _ignored_annotations(before)):
         get_logger().warning(
             "annotations have no effect until MetalLB's and older speakers are replaced",
             annotations=names,
@@ -397,7 +397,7 @@ def _log_unfollowed(view: View, *, before: View | None) -> None:
         )
 
 
-def _unfollowed(view: View) -> list[str]:
+def _ignored_annotations(view: View) -> list[str]:
     """Return the annotations in use that are ignored because some speaker does not support them.
 
     Such a speaker is MetalLB's, or from an earlier release of FerroLB.

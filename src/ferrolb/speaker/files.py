@@ -63,7 +63,7 @@ def read_excluded(path: Path) -> ExcludedNames | None:
         content = yaml.load(text, Loader=yaml.CSafeLoader)
     except yaml.YAMLError as error:
         raise StartupError(f"{path}: no YAML: {error}") from error
-    return _excluded(path, _expressions(path, content))
+    return _parse_exclusions(path, _expressions(path, content))
 
 
 def excluded_errors(excluded: ExcludedNames | None, *, namespace: str) -> tuple[ConfigError, ...]:
@@ -92,7 +92,7 @@ def _expressions(path: Path, content: object) -> list[str]:
     return []
 
 
-def _excluded(path: Path, expressions: list[str]) -> ExcludedNames | None:
+def _parse_exclusions(path: Path, expressions: list[str]) -> ExcludedNames | None:
     parts: list[Part] = []
     problems: list[str] = []
     for expression in expressions:

@@ -107,11 +107,11 @@ async def read_pod_routes(endpoints: Set[IPAddress], *, sends_echoes: bool) -> P
     unrouted = without_own_route(endpoints) if endpoints else set()
     unreached = unrouted
     if unrouted and sends_echoes:
-        unreached = await _without_echo(unrouted)
+        unreached = await _find_silent_addresses(unrouted)
     return PodRoutes(endpoints, unrouted, unreached)
 
 
-async def _without_echo(endpoints: Collection[IPAddress]) -> set[IPAddress]:
+async def _find_silent_addresses(endpoints: Collection[IPAddress]) -> set[IPAddress]:
     """Return the addresses that answer no ICMP echo request."""
     silent = set(endpoints)
     with closing(Echoes()) as echoes:

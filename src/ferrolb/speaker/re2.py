@@ -181,9 +181,9 @@ class _Parser:
         return lambda text, at: at == len(text) or (is_by_line and text[at] == "\n")
 
     def _literal(self, character: str) -> Part:
-        return Character(self._folded(lambda char: char == character))
+        return Character(self._fold_case(lambda char: char == character))
 
-    def _folded(self, test: Test) -> Test:
+    def _fold_case(self, test: Test) -> Test:
         if "i" not in self._flags:
             return test
         return lambda char: any(map(test, _cases(char)))
@@ -226,13 +226,13 @@ class _Parser:
         r"""Parse a Perl class such as `\d`, or a Unicode class such as `\pL`; None if neither."""
         if (found := self._match(_PROPERTY)) is not None:
             is_negated = (found[1] == "P") != bool(found[2])
-            return _unless(is_negated, self._folded(_property(found[3] or found[4] or "")))
+            return _negate_if(is_negated, self._fold_case(_property(found[3] or found[4] or "")))
         letter = self._text[self._at + 1 : self._at + 2]
         members = _PERL_CLASSES.get(letter.lower())
         if members is None:
             return None
         self._at += 2
-        return _unless(letter.isupper(), self._folded(members.__contains__))
+        return _negate_if(letter.isupper(), self._fold_case(members.__contains__))
 
     def _escaped_character(self) -> str:
         begin = self._at
@@ -255,7 +255,7 @@ class _Parser:
         while not tests or not self._is_next("]"):
             tests.append(self._member())
         self._at += 1
-        return _unless(is_negated, lambda char: any(test(char) for test in tests))
+        return _negate_if(is_negated, lambda char: any(test(char) for test in tests))
 
     def _member(self) -> Test:
         """Parse one item inside `[...]`: a class such as `[:digit:]`, a character, or a range."""
@@ -263,7 +263,7 @@ class _Parser:
             members = _CLASSES.get(found[2])
             if members is None:
                 raise ExpressionError(f"invalid character class range: {found[0]}")
-            return _unless(bool(found[1]), self._folded(members.__contains__))
+            return _negate_if(bool(found[1]), self._fold_case(members.__contains__))
         test = self._escaped_class() if self._is_next("\\") else None
         if test is not None:
             return test
@@ -273,7 +273,7 @@ class _Parser:
             last = self._class_character()
         if last < first:
             raise ExpressionError(f"invalid character class range: {first}-{last}")
-        return self._folded(lambda char: first <= char <= last)
+        return self._fold_case(lambda char: first <= char <= last)
 
     def _class_character(self) -> str:
         if self._is_next("\\"):
@@ -281,7 +281,7 @@ class _Parser:
         return self._character("missing closing ]")
 
 
-def _unless(is_negated: bool, test: Test) -> Test:  # noqa: FBT001 - read as a sentence
+def _negate_if(is_negated: bool, test: Test) -> Test:  # noqa: FBT001 - read as a sentence
     return (lambda char: not test(char)) if is_negated else test
 
 

@@ -139,7 +139,7 @@ class Rivals:
         That node may announce the address too, so this node marks its own ServiceL2Status as
         contested.
         """
-        return any(other.has_returned for other in self._others(key).values())
+        return any(other.has_returned for other in self._rivals_of(key).values())
 
     def spared(self, key: ServiceKey, *, now: float) -> set[str]:
         """Return the uids of other nodes' ServiceL2Status objects that must not be deleted now.
@@ -147,7 +147,7 @@ class Rivals:
         Those nodes are known to announce the Service too. Their objects are deleted only
         periodically, to check that a live speaker recreates them.
         """
-        others = self._others(key).values()
+        others = self._rivals_of(key).values()
         return {other.uid for other in others if other.is_rival and now < other.check_at}
 
     def take_truce(self, key: ServiceKey, *, now: float) -> bool:
@@ -168,7 +168,7 @@ class Rivals:
 
     def overlaps(self, key: ServiceKey, *, now: float) -> Overlaps:
         """Return the other nodes that have announced a Service long enough to be reported."""
-        others = self._others(key).items()
+        others = self._rivals_of(key).items()
         return {node: other.addresses for node, other in others if other.is_reported(now)}
 
     def next_deadline(self, key: ServiceKey, *, now: float) -> float:
@@ -177,10 +177,10 @@ class Rivals:
         The timers say when to report the double announcement, when to check that the other node is
         alive, and when to forget that node. Without a timer, the result is infinite.
         """
-        times = (at for other in self._others(key).values() for at in other.deadlines())
+        times = (at for other in self._rivals_of(key).values() for at in other.deadlines())
         return min((at for at in times if at > now), default=inf)
 
-    def _others(self, key: ServiceKey) -> dict[str, _Other]:
+    def _rivals_of(self, key: ServiceKey) -> dict[str, _Other]:
         return self._contests[key].others if key in self._contests else {}
 
     def _see(self, other: _Other, uid: str, *, is_marked: bool, now: float) -> None:

@@ -165,7 +165,7 @@ class ServiceStatusReconciler:
 
     def is_reported_alone(self, key: ServiceKey) -> bool:
         """Return whether the Service has a status object of this node, and none of another."""
-        return 0 < len(self._own(key)) == len(self._objects(key))
+        return 0 < len(self._own_objects(key)) == len(self._objects(key))
 
     async def run(self, owner: PodOwner | None = None) -> None:
         """Keep this node's status objects up to date, until cancelled.
@@ -207,10 +207,10 @@ class ServiceStatusReconciler:
     def _objects(self, key: ServiceKey) -> list[ServiceStatusObject]:
         return [obj for obj in self._index.get(key) if obj.metadata.uid not in self._gone]
 
-    def _own(self, key: ServiceKey) -> tuple[ServiceStatusObject, ...]:
-        return tuple(obj for obj in self._objects(key) if is_own(obj, node=self._named(key)))
+    def _own_objects(self, key: ServiceKey) -> tuple[ServiceStatusObject, ...]:
+        return tuple(obj for obj in self._objects(key) if is_own(obj, node=self._status_node(key)))
 
-    def _named(self, key: ServiceKey) -> NodeName:
+    def _status_node(self, key: ServiceKey) -> NodeName:
         """Return the node that a Service's status object should name.
 
         That is this node, unless it answers ARP and NDP for another node whose speaker is absent.
@@ -230,14 +230,15 @@ class ServiceStatusReconciler:
         if step is None or isinstance(step, RequeueAfter):
             return step
         need = Need(
-            wanted=hash((self._wanted(key), *self._shares(key).items())), found=self._own(key)
+            wanted=hash((self._wanted_status(key), *self._shares(key).items())),
+            found=self._own_objects(key),
         )
         wait_s = self._overwrites.wait_s(key, need, now=clock.now())
         if wait_s:
             return RequeueAfter(wait_s)
         again = await self._write(key)
-        self._overwrites.written(key, need, left=self._own(key), now=clock.now())
-        if self._wanted(key) is None:
+        self._overwrites.written(key, need, left=self._own_objects(key), now=clock.now())
+        if self._wanted_status(key) is None:
             self._overwrites.deleted(key)
         return again
 
@@ -280,7 +281,7 @@ class ServiceStatusReconciler:
                 is_contested=self._rivals.is_contested(key),
             )
         else:
-            actions = plan(objects, self._wanted(key), node=self._named(key))
+            actions = plan(objects, self._wanted_status(key), node=self._status_node(key))
         if not any(isinstance(action, Delete) and action.is_foreign for action in actions):
             self._foreign_since.pop(key, None)
             return actions[0] if actions else None
@@ -309,7 +310,7 @@ class ServiceStatusReconciler:
             self._overwrites.forget(key)  # or the rival's checks would be answered ever later
         self._report_rivals(key, self._rivals.overlaps(key, now=now))
 
-    def _wanted(self, key: ServiceKey) -> Wanted | None:
+    def _wanted_status(self, key: ServiceKey) -> Wanted | None:
         if (stand_in := self._stand_ins.get(key)) is not None:
             return wanted_status(
                 key,

@@ -52,7 +52,7 @@ class Ports:
         reserved = self.history.reserved(now=now)
         for version, other in sorted({(held.local.version, held.number) for held in reserved}):
             if not _has_socket(version, other):
-                raise _reserved(other)
+                raise _reserved_port_error(other)
         try:
             udp = open_listener(route, number)
         except OSError as error:
@@ -61,11 +61,11 @@ class Ports:
             raise
         if port in reserved:  # the socket in the table has another address or device
             udp.close()
-            raise _reserved(number)
+            raise _reserved_port_error(number)
         return udp
 
 
-def _reserved(number: int) -> OSError:
+def _reserved_port_error(number: int) -> OSError:
     text = (
         f"UDP port {number} was in use by another program, and stays free for "
         f"{RESERVED_S / 60:.0f} minutes in case that is restarting"

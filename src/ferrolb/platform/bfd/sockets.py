@@ -61,7 +61,7 @@ def _local_address(sock: socket.socket) -> IPAddress:
 def find_route(path: BfdPath) -> Route:
     """Look up the kernel's route and source address for a BFD peer, without sending it a packet."""
     peer = ip_address(path.address)
-    with _opening(peer, path.device) as udp, udp:
+    with _open_socket(peer, path.device) as udp, udp:
         udp.bind((path.source_address, 0))
         udp.connect((path.address, CONTROL_PORT))
         local = _local_address(udp)
@@ -88,7 +88,7 @@ def _is_unnumbered(peer: IPAddress) -> bool:
 
 def open_listener(route: Route, port: int) -> socket.socket:
     """Bind a port exclusively: sharing it would take packets away from another BFD daemon."""
-    with _opening(route.local, route.device) as udp:
+    with _open_socket(route.local, route.device) as udp:
         if route.local.version == 4:
             udp.setsockopt(socket.IPPROTO_IP, _IP_RECVTTL, 1)
         else:
@@ -104,7 +104,7 @@ def open_listener(route: Route, port: int) -> socket.socket:
 
 def open_sender(route: Route, *, ttl: int = TTL) -> socket.socket:
     """Bind a source port. The socket is not connected, so an ICMP error costs no packet."""
-    with _opening(route.local, route.device) as udp:
+    with _open_socket(route.local, route.device) as udp:
         if route.local.version == 4:
             udp.setsockopt(socket.IPPROTO_IP, socket.IP_TOS, _CS6)
             udp.setsockopt(socket.IPPROTO_IP, socket.IP_TTL, ttl)
@@ -121,7 +121,7 @@ def open_echo_sender(route: Route) -> socket.socket:
 
     The address given to `sendto` selects the next hop, whatever the header's destination is.
     """
-    with _opening(route.local, route.device, is_raw=True) as raw:
+    with _open_socket(route.local, route.device, is_raw=True) as raw:
         raw.bind((str(route.local), 0))
         return raw
 
@@ -163,7 +163,9 @@ def _bind(udp: socket.socket, local: IPAddress, port: int) -> bool:
 
 
 @contextmanager
-def _opening(address: IPAddress, device: str, *, is_raw: bool = False) -> Iterator[socket.socket]:
+def _open_socket(
+    address: IPAddress, device: str, *, is_raw: bool = False
+) -> Iterator[socket.socket]:
     family = socket.AF_INET if address.version == 4 else socket.AF_INET6
     kind, protocol = (socket.SOCK_RAW, socket.IPPROTO_RAW) if is_raw else (socket.SOCK_DGRAM, 0)
     sock = socket.socket(family, kind | socket.SOCK_NONBLOCK, protocol)

@@ -21,11 +21,11 @@ Gossip members are few and send often, so their addresses are not evicted.
 
 def socket_address(address: tuple[str, int] | tuple[str, int, int, int]) -> SocketAddress:
     """Return the address of a peer, as `recvfrom` or a transport gives it."""
-    return _parsed(address[0], address[1])
+    return _parse_socket_address(address[0], address[1])
 
 
 @lru_cache(maxsize=_CACHED)
-def _parsed(host: str, port: int) -> SocketAddress:
+def _parse_socket_address(host: str, port: int) -> SocketAddress:
     ip = ip_address(host.partition("%")[0])
     if isinstance(ip, IPv6Address) and ip.ipv4_mapped is not None:
         ip = ip.ipv4_mapped  # as a socket of both families reports it

@@ -287,9 +287,9 @@ def _bind(address: SocketAddress) -> tuple[socket.socket, socket.socket]:
         GossipBindError: the kernel refuses.
     """
     try:
-        udp = _bound(address, socket.SOCK_DGRAM)
+        udp = _open_bound_socket(address, socket.SOCK_DGRAM)
         try:
-            tcp = _bound(address, socket.SOCK_STREAM)
+            tcp = _open_bound_socket(address, socket.SOCK_STREAM)
         except OSError:
             udp.close()
             raise
@@ -299,7 +299,7 @@ def _bind(address: SocketAddress) -> tuple[socket.socket, socket.socket]:
     return udp, tcp
 
 
-def _bound(address: SocketAddress, kind: socket.SocketKind) -> socket.socket:
+def _open_bound_socket(address: SocketAddress, kind: socket.SocketKind) -> socket.socket:
     is_any = address.ip.is_unspecified
     is_ipv6 = address.ip.version == 6 or (is_any and socket.has_dualstack_ipv6())
     family = socket.AF_INET6 if is_ipv6 else socket.AF_INET

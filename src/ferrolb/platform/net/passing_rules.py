@@ -116,7 +116,9 @@ def _fill(
         ]
         for prefix, applies, all_hops in (*ways, (name, b"", usual)):
             hops = {ip.packed: hop for ip, hop in all_hops.items() if ip.version == version}
-            for copy in (_by_dup if means.has_dup else _by_tee)(table, family, prefix, hops):
+            for copy in (_copy_with_dup if means.has_dup else _copy_with_tee)(
+                table, family, prefix, hops
+            ):
                 yield applies + may_hop + copy + nft.drop()
 
     is_from_node = (
@@ -137,11 +139,13 @@ def _fill(
     is_ours = nft.destination(family) + nft.member("addresses")
     rules = [match + is_ours + nft.goto("unknown") for match in _unknown_packets(family)]
     if not has_seen_traffic:
-        rules.append(nft.conntrack_status() + _has(_DESTINATION_NAT) + is_ours + nft.goto("seen"))
+        rules.append(
+            nft.conntrack_status() + _match_bit(_DESTINATION_NAT) + is_ours + nft.goto("seen")
+        )
     table.chain("prerouting", rules, base=nft.Base("filter", Hook.PREROUTING, _PRIORITY))
 
 
-def _by_dup(
+def _copy_with_dup(
     table: nft.Transaction, family: Family, name: str, hops: Mapping[bytes, Hop]
 ) -> Iterator[bytes]:
     """Add nftables maps, and yield the `dup` expressions that copy a packet to another node."""
@@ -159,7 +163,7 @@ def _by_dup(
     )
 
 
-def _by_tee(
+def _copy_with_tee(
     table: nft.Transaction, family: Family, name: str, hops: Mapping[bytes, Hop]
 ) -> Iterator[bytes]:
     """Yield nftables expressions that copy packets to other nodes with iptables' TEE target.
@@ -206,10 +210,10 @@ def _adopts_connections() -> bool:
 
 
 def _state(bit: int) -> bytes:
-    return nft.conntrack_state() + _has(bit)
+    return nft.conntrack_state() + _match_bit(bit)
 
 
-def _has(bit: int) -> bytes:
+def _match_bit(bit: int) -> bytes:
     return nft.mask(struct.pack("=I", bit)) + nft.compare(Is.UNEQUAL, bytes(4))
 
 

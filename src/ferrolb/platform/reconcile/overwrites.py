@@ -77,25 +77,25 @@ class Overwrites(Generic[K]):
         has changed, the shortest wait applies: it may be a real update, or just our reaction to a
         program that keeps writing different values.
         """
-        last = self._last(key, now)
+        last = self._recent_write(key, now)
         if last is None or not last.repeats or not _is_undone(last, need):
             return 0.0
         repeats = last.repeats if need.wanted == last.wanted else 1
-        return max(0.0, last.at + PAUSES.delay_s(repeats, _whole) - now)
+        return max(0.0, last.at + PAUSES.delay_s(repeats, _no_jitter) - now)
 
     def is_undone(self, key: K, need: Need, *, now: float) -> bool:
         """Return whether another program has overwritten our last write to the object `key`."""
-        last = self._last(key, now)
+        last = self._recent_write(key, now)
         return last is not None and _is_undone(last, need)
 
     def is_contested(self, key: K, need: Need, *, now: float) -> bool:
         """Return whether another program keeps overwriting our writes to the object `key`."""
-        last = self._last(key, now)
+        last = self._recent_write(key, now)
         return last is not None and last.repeats >= CONTESTED_AFTER and _is_undone(last, need)
 
     def written(self, key: K, need: Need, *, left: object, now: float) -> None:
         """Record a write and the value `left` in the object, to notice if it is overwritten."""
-        last = self._last(key, now)
+        last = self._recent_write(key, now)
         repeats = 0
         if last is not None:
             repeats = last.repeats + 1 if _is_undone(last, need) else last.repeats
@@ -114,14 +114,14 @@ class Overwrites(Generic[K]):
 
     def calm_in_s(self, key: K, *, now: float) -> float:
         """Return the seconds until a key's last write counts as undisputed by other programs."""
-        last = self._last(key, now)
+        last = self._recent_write(key, now)
         return 0.0 if last is None else last.at + CALM_S - now
 
     def forget(self, key: K) -> None:
         """Forget the last write to an object that was deleted."""
         self._writes.pop(key, None)
 
-    def _last(self, key: K, now: float) -> _Write | None:
+    def _recent_write(self, key: K, now: float) -> _Write | None:
         last = self._writes.get(key)
         return None if last is None or now - last.at >= CALM_S else last
 
@@ -130,5 +130,5 @@ def _is_undone(last: _Write, need: Need) -> bool:
     return need.found != last.left and need.cause == last.cause
 
 
-def _whole(delay_s: float) -> float:
+def _no_jitter(delay_s: float) -> float:
     return delay_s

@@ -60,7 +60,7 @@ class ObjectEvents:
             subject, self._generations[ref] = self._subject_and_generation(ref)
             if before.get(ref) != self._generations[ref]:
                 self._recorder.end(ref)
-            self._recorder.keep(ref, subject, _shortened(tuple(about), ref.namespace))
+            self._recorder.keep(ref, subject, _truncate_events(tuple(about), ref.namespace))
 
     def _subject_and_generation(self, ref: ObjectRef) -> tuple[EventSubject, Json]:
         key = (ref.namespace, ref.name)
@@ -83,7 +83,7 @@ class ObjectEvents:
         return subject, generation
 
 
-def _shortened(events: tuple[EventNote, ...], namespace: str) -> tuple[EventNote, ...]:
+def _truncate_events(events: tuple[EventNote, ...], namespace: str) -> tuple[EventNote, ...]:
     """Cut an object's Events to `MAX_EVENTS`; the last then points to the ConfigurationState."""
     if len(events) <= MAX_EVENTS:
         return events

@@ -89,12 +89,12 @@ class ScrapersOnly:
                 refusal = await self._ask(token)
         except ForbiddenError as error:
             missing = "" if error.right is None else f": {error.right.verb} {error.right.resource}"
-            return _unknown(f"this program lacks a right{missing}")
+            return _unavailable_page(f"this program lacks a right{missing}")
         except (ApiError, TimeoutError):
             verdict = self._allowed.get(key)
             if verdict is not None and now < verdict.since + _ALLOWED_IN_OUTAGE_S:
                 return None
-            return _unknown("the API server does not answer")
+            return _unavailable_page("the API server does not answer")
         self._allowed.pop(key, None)
         self._refused.pop(key, None)
         _remember(
@@ -120,7 +120,7 @@ def _remember(known: dict[bytes, _CachedReview], key: bytes, verdict: _CachedRev
     known[key] = verdict
 
 
-def _unknown(reason: str) -> Page:
+def _unavailable_page(reason: str) -> Page:
     return Page(body=f"cannot check if you may read metrics: {reason}".encode(), status=503)
 
 

@@ -15,11 +15,11 @@ if TYPE_CHECKING:
     from ferrolb.platform.telemetry.metrics import Registry
 
 
-def _sent(kind: MessageType) -> Callable[[Peer], int]:
+def _sent_counter(kind: MessageType) -> Callable[[Peer], int]:
     return lambda peer: peer.counters.sent[kind]
 
 
-def _received(kind: MessageType) -> Callable[[Peer], int]:
+def _received_counter(kind: MessageType) -> Callable[[Peer], int]:
     return lambda peer: peer.counters.received[kind]
 
 
@@ -48,44 +48,44 @@ _SERIES: Final[_Series] = (
         "updates_total",
         "counter",
         "Number of BGP UPDATE messages sent",
-        _sent(MessageType.UPDATE),
+        _sent_counter(MessageType.UPDATE),
     ),
     (
         "updates_total_received",
         "counter",
         "Number of BGP UPDATE messages received",
-        _received(MessageType.UPDATE),
+        _received_counter(MessageType.UPDATE),
     ),
-    ("opens_sent", "counter", "Number of BGP open messages sent", _sent(MessageType.OPEN)),
+    ("opens_sent", "counter", "Number of BGP open messages sent", _sent_counter(MessageType.OPEN)),
     (
         "opens_received",
         "counter",
         "Number of BGP open messages received",
-        _received(MessageType.OPEN),
+        _received_counter(MessageType.OPEN),
     ),
     (
         "notifications_sent",
         "counter",
         "Number of BGP notification messages sent",
-        _sent(MessageType.NOTIFICATION),
+        _sent_counter(MessageType.NOTIFICATION),
     ),
     (
         "keepalives_sent",
         "counter",
         "Number of BGP keepalive messages sent",
-        _sent(MessageType.KEEPALIVE),
+        _sent_counter(MessageType.KEEPALIVE),
     ),
     (
         "keepalives_received",
         "counter",
         "Number of BGP keepalive messages received",
-        _received(MessageType.KEEPALIVE),
+        _received_counter(MessageType.KEEPALIVE),
     ),
     (
         "route_refresh_sent",
         "counter",
         "Number of BGP route refresh messages sent",
-        _sent(MessageType.ROUTE_REFRESH),
+        _sent_counter(MessageType.ROUTE_REFRESH),
     ),
     (
         "total_sent",

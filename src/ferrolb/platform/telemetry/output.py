@@ -175,9 +175,11 @@ def be_patient(*, tell_gap: Callable[[int], str]) -> None:
     A stream that has already been replaced, for example by a test, is left alone.
     """
     if sys.stdout is sys.__stdout__:
-        sys.stdout = _patient(sys.stdout, tell_gap)
+        sys.stdout = _open_patient_output(sys.stdout, tell_gap)
     if sys.stderr is sys.__stderr__:
-        sys.stderr = _patient(sys.stderr, lambda count: f"({count} lines are missing here)\n")
+        sys.stderr = _open_patient_output(
+            sys.stderr, lambda count: f"({count} lines are missing here)\n"
+        )
 
 
 def finish_output() -> None:
@@ -193,7 +195,9 @@ def lines_dropped() -> int:
     return sum(output.dropped for output in _outputs)
 
 
-def _patient(stream: io.TextIOBase | None, tell_gap: Callable[[int], str]) -> io.TextIOWrapper:
+def _open_patient_output(
+    stream: io.TextIOBase | None, tell_gap: Callable[[int], str]
+) -> io.TextIOWrapper:
     if stream is None:  # closed from the start: take the number, lest a socket gets it
         descriptor = os.open(os.devnull, os.O_WRONLY)
     else:

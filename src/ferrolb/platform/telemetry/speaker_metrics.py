@@ -194,12 +194,12 @@ class SpeakerMetrics:
             "gauge",
         )
         yield from self._announced.values()
-        yield from _by_reason(
+        yield from _counter_lines_by_reason(
             "ferrolb_layer2_dropped_total",
             "Number of frames received and not answered, by reason",
             self._frame_drops,
         )
-        yield from _by_reason(
+        yield from _counter_lines_by_reason(
             "ferrolb_gossip_dropped_total",
             "Number of gossip messages received and dropped, by reason",
             self._gossip_drops(),
@@ -213,7 +213,7 @@ def _head(name: str, text: str, kind: str) -> tuple[str, str]:
     return f"# HELP {name} {text}\n", f"# TYPE {name} {kind}\n"
 
 
-def _by_reason(name: str, text: str, counts: Mapping[str, int]) -> Iterator[str]:
+def _counter_lines_by_reason(name: str, text: str, counts: Mapping[str, int]) -> Iterator[str]:
     yield from _head(name, text, "counter")
     for reason, count in counts.items():
         yield f'{name}{{reason="{reason}"}} {count}.0\n'

@@ -134,7 +134,7 @@ class BgpConfiguration:
         else:
             condition = native_condition(
                 peers,
-                left=self._left_to_frr_k8s(),
+                left=self._leftover_frr_configurations(),
                 extras=extras,
                 advertisements=advertisements,
                 bfd_faults=self._bfd_faults,
@@ -176,10 +176,10 @@ class BgpConfiguration:
 
     def _own_peers(self, peers: Iterable[BgpPeer]) -> tuple[BgpPeer, ...]:
         """Return the peers that the speaker connects to: those that no FRRConfiguration covers."""
-        served = frr_endpoints(self._left_to_frr_k8s())
+        served = frr_endpoints(self._leftover_frr_configurations())
         return tuple(peer for peer in peers if peer.endpoint not in served)
 
-    def _left_to_frr_k8s(self) -> list[Json]:
+    def _leftover_frr_configurations(self) -> list[Json]:
         """Return the FRRConfigurations of earlier speakers, if frr-k8s may still obey them.
 
         MetalLB's operator and chart remove frr-k8s for the mode `frr`, but not these objects.

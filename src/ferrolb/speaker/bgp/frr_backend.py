@@ -65,7 +65,7 @@ class FrrBackend:
                 namespace=shared.options.frr_namespace or shared.options.namespace,
                 metrics=shared.client_metrics,
             ),
-            wanted=self._wanted,
+            wanted=self._wanted_frr_node,
             decided=shared.decided,
             reported=self._on_result,
             observer=shared.failures,
@@ -143,7 +143,7 @@ class FrrBackend:
 
     def faults(self) -> list[str]:
         """Return a line for each frr-k8s error, and each BGPPeer field that cannot be passed on."""
-        omitted = list(self._omitted())
+        omitted = list(self._describe_omissions())
         lines = [*(error + _KEPT for error in self._errors()), *omitted[:_MAX_OMISSIONS]]
         if len(omitted) > _MAX_OMISSIONS:
             lines.append(f"and {len(omitted) - _MAX_OMISSIONS} more of this kind")
@@ -158,7 +158,7 @@ class FrrBackend:
             if state.reload_error:
                 yield f"FRR rejects the node's configuration: {state.reload_error}"
 
-    def _omitted(self) -> Iterator[str]:
+    def _describe_omissions(self) -> Iterator[str]:
         if (form := self._frr.form) is not None:
             for peer in self._config.peers:
                 for omission in form.without(peer):
@@ -176,7 +176,7 @@ class FrrBackend:
         self._changed()
         self._reload()
 
-    def _wanted(self) -> FrrNode:
+    def _wanted_frr_node(self) -> FrrNode:
         node = self._shared.watches.nodes.get(("", self._shared.node))
         labels = None if node is None else node.metadata.labels
         return FrrNode(

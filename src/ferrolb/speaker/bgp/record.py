@@ -146,7 +146,7 @@ def cause_of(failure: Failure, *, asn: int, password_flaw: str = "") -> str:
         case Unanswered():
             return "the router takes the connection, but does not answer"
         case SessionEnded(received=Notification() as received):
-            return f"the router says {received}{_meaning(received, asn)}"
+            return f"the router says {received}{_notification_hint(received, asn)}"
         case SessionEnded(sent=Notification() as sent):
             return f"{sent}: {failure.detail}" if failure.detail else str(sent)
         case SessionEnded(was_established=True):
@@ -155,7 +155,7 @@ def cause_of(failure: Failure, *, asn: int, password_flaw: str = "") -> str:
             return "the router hangs up without a reason: check that it knows this node"
 
 
-def _meaning(received: Notification, asn: int) -> str:
+def _notification_hint(received: Notification, asn: int) -> str:
     if _is_about_id(received):
         return ": the node's routerID may be the same as its own"
     return f": it expects another AS than {asn}" if _is_about_as(received) else ""

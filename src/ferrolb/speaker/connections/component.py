@@ -206,7 +206,7 @@ class Connections:
             carried=self._carried.connections,
             obstacle=obstacle,
             has_seen_traffic=self._rules.has_seen_traffic and self._kernel.is_in_force,
-            nodes_filtered=tuple(sorted(self._filtered(interfaces))[:MAX_FACTS]),
+            nodes_filtered=tuple(sorted(self._nodes_blocked_by_rp_filter(interfaces))[:MAX_FACTS]),
             nodes_without=tuple(sorted(self._peers.lacking)[:MAX_FACTS]),
             nodes_elsewhere=tuple(sorted(unreachable(interfaces, self._peers.offers))[:MAX_FACTS]),
         )
@@ -224,7 +224,9 @@ class Connections:
             self.condition = condition
             self._changed()
 
-    def _filtered(self, interfaces: tuple[ForwardingInterface, ...]) -> frozenset[NodeName]:
+    def _nodes_blocked_by_rp_filter(
+        self, interfaces: tuple[ForwardingInterface, ...]
+    ) -> frozenset[NodeName]:
         """Return the nodes whose forwarded client packets a strict `rp_filter` would drop here.
 
         That depends on which interfaces lead to the clients. They are assumed to be in the subnets

@@ -154,12 +154,12 @@ class Facts:
             filtering_interfaces=settings.filtering_interfaces,
             lost_interfaces=tuple(sorted(self._layer2.services.lost_interfaces())),
             awaited=self._layer2.fitness.awaited or "",
-            unreached=self._unreached(),
+            unreached=self._unreached_speakers(),
             stand_ins=tuple(
                 StandInFacts(node=node, services=count)
                 for node, count in sorted(Counter(self._speakers.stood_in_for()).items())
             ),
-            unsettled=self._unsettled(),
+            unsettled=self._unsettled_states(),
             claimants=self._claimants(wall),
             kept=tuple(
                 KeptFacts(address=str(ip), interface=name.encode(errors="replace").decode())
@@ -241,7 +241,7 @@ class Facts:
         count, now = sum(drops.get(reason, 0) for reason in _OTHER_KEY), self._shared.now()
         return count > 0 and now - self._unreadable.observe([count], now)[count] < OTHER_KEY_S
 
-    def _unreached(self) -> tuple[UnreachedFacts, ...]:
+    def _unreached_speakers(self) -> tuple[UnreachedFacts, ...]:
         if self._members is None:
             return ()
         now, dead, nodes = self._shared.now(), self._members.dead, self._shared.watches.nodes
@@ -257,7 +257,7 @@ class Facts:
             if now - since >= patience_s
         )
 
-    def _unsettled(self) -> tuple[UnsettledFacts, ...]:
+    def _unsettled_states(self) -> tuple[UnsettledFacts, ...]:
         """Return the failover states that have lasted since the previous sample."""
         states = islice(self._speakers.failover.machine.services.unsettled(), MAX_FACTS + 1)
         now = self._shared.now()

@@ -68,13 +68,13 @@ def read_interface_settings(interfaces: Interfaces, named: Collection[str]) -> I
     return InterfaceSettings(
         filtering_interfaces=tuple(sorted(filtering)),
         interfaces=tuple(_facts_of(interface, interfaces) for interface in shown),
-        routing=tuple(_routing(interfaces.by_index)),
+        routing=tuple(_routing_facts(interfaces.by_index)),
         has_ipvs=has_ipvs,
         lacks_strict_arp=has_ipvs and any(map(answers_for_other_interfaces, announcing)),
     )
 
 
-def _routing(shown: Mapping[int, KernelInterface]) -> Iterator[RoutingFacts]:
+def _routing_facts(shown: Mapping[int, KernelInterface]) -> Iterator[RoutingFacts]:
     for version, index in sorted(default_interfaces().items()):
         if index in shown:
             routed = policy_routed_interfaces(version, ignored=REPLY_TABLES)

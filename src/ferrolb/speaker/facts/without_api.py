@@ -30,13 +30,13 @@ class SpeakersWithoutApi:
         self._members = members
         self._onsets: Onsets[NodeName, float] = Onsets()
         follow_speakers_without_api(
-            shared.registry, lambda: self._lacking(members.metadata.of_working_peers)
+            shared.registry, lambda: self._nodes_without_api(members.metadata.of_working_peers)
         )
 
     def report(self) -> tuple[NodeName, ...]:
         """Keep a Warning on each Node that this speaker has to report, and return their names."""
         by_node, now = self._members.metadata.of_working_peers, self._shared.now()
-        lacking = self._lacking(by_node) if self._members.metadata.report.has_api else []
+        lacking = self._nodes_without_api(by_node) if self._members.metadata.report.has_api else []
         onsets = self._onsets.observe(lacking, now)
         lasting = [name for name, since in onsets.items() if now - since >= PATIENCE_S]
         reported = tuple(lasting[:MAX_FACTS]) if lasting and self._is_reporter(by_node) else ()
@@ -49,7 +49,7 @@ class SpeakersWithoutApi:
             get_logger().warning("another speaker lacks the API server", message=note.message)
         return reported
 
-    def _lacking(self, by_node: Mapping[NodeName, bytes]) -> list[NodeName]:
+    def _nodes_without_api(self, by_node: Mapping[NodeName, bytes]) -> list[NodeName]:
         nodes = self._shared.watches.nodes
         return sorted(
             name for name in by_node if lacks_api(by_node[name]) and nodes.get(("", name))

@@ -121,7 +121,7 @@ class Leftovers:
 
     async def look(self) -> None:
         """Start or end the events on Services whose address is configured on a local interface."""
-        found = {} if self._view is None else self._of_pools(self._view)
+        found = {} if self._view is None else self._pool_addresses_in_kernel(self._view)
         wanted: list[tuple[EventSubject, EventNote]] = []
         reported: Counter[str] = Counter()
         named: dict[IPAddress, str] = {}
@@ -144,7 +144,7 @@ class Leftovers:
         self.reported = named
         self._recorder.keep_all(self, wanted)
 
-    def _of_pools(self, view: View) -> dict[IPAddress, str]:
+    def _pool_addresses_in_kernel(self, view: View) -> dict[IPAddress, str]:
         """Return the pool addresses that this node's kernel answers for, with their interfaces."""
         answered = answered_by_kernel(self._interfaces, self._usable, arp_ignore=self._arp_ignore)
         return {

@@ -111,7 +111,7 @@ class UnannouncedReporter:
             self._ask_at = float("-inf")
         self._view = view
         self._view_without_gossip = replace(view, members=None)
-        self._view_by_pods = self._with_working()
+        self._view_by_pods = self._view_with_working_nodes()
         self._lacking_speaker.clear()
         self._choose()
 
@@ -147,10 +147,10 @@ class UnannouncedReporter:
             working = frozenset(NodeName(pod.node) for pod in pods if pod.is_at_work)
         if working != self._working:
             self._working = working
-            self._view_by_pods = self._with_working()
+            self._view_by_pods = self._view_with_working_nodes()
             self._warner.look_at(list(self._lacking_speaker))
 
-    def _with_working(self) -> View:
+    def _view_with_working_nodes(self) -> View:
         members = self._view.members
         return replace(self._view, members=None if members is None else members | self._working)
 

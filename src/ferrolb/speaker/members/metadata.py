@@ -92,7 +92,7 @@ class GossipMetadata:
     @property
     def rules(self) -> Rules:
         """The rules of the election that all members know."""
-        return common_rules(self._by_node().values(), peers_prefer=self._peers_prefer)
+        return common_rules(self._metadata_by_node().values(), peers_prefer=self._peers_prefer)
 
     @property
     def unmarked(self) -> frozenset[NodeName]:
@@ -103,7 +103,9 @@ class GossipMetadata:
     @property
     def lost_interfaces(self) -> dict[NodeName, frozenset[str]]:
         """The interfaces that members say they cannot use, of those that advertisements name."""
-        told = ((name, lost_interfaces(metadata)) for name, metadata in self._by_node().items())
+        told = (
+            (name, lost_interfaces(metadata)) for name, metadata in self._metadata_by_node().items()
+        )
         return {name: lost for name, lost in told if lost}
 
     def tell_lost(self, interfaces: frozenset[str]) -> bool:
@@ -117,7 +119,7 @@ class GossipMetadata:
     @property
     def reports(self) -> dict[NodeName, Report]:
         """Each member's gossiped readiness and failed interfaces, if it publishes them."""
-        return reports_of(self._by_node())
+        return reports_of(self._metadata_by_node())
 
     @property
     def fitness(self) -> Fitness:
@@ -126,7 +128,7 @@ class GossipMetadata:
         `fitness_of` leaves out what would make older speakers elect differently. The last known
         subnets of nodes whose speaker is absent are added, since failover also ranks those nodes.
         """
-        fitness = fitness_of(self._by_node())
+        fitness = fitness_of(self._metadata_by_node())
         known = self._subnets | {
             name: subnets for name, subnets in fitness.subnets.items() if subnets
         }
@@ -152,7 +154,7 @@ class GossipMetadata:
     @property
     def bgp_sessions(self) -> dict[NodeName, frozenset[str]]:
         """The working BGP sessions of the members that report them."""
-        by_node = self._by_node().items()
+        by_node = self._metadata_by_node().items()
         return {
             name: working_sessions(metadata)
             for name, metadata in by_node
@@ -171,7 +173,9 @@ class GossipMetadata:
     def of_working_peers(self) -> dict[NodeName, bytes]:
         """The metadata of the other members that are not suspected."""
         out = {*self._gossip.suspects, self._node}
-        return {name: metadata for name, metadata in self._by_node().items() if name not in out}
+        return {
+            name: metadata for name, metadata in self._metadata_by_node().items() if name not in out
+        }
 
     def publish_offer(self, word: str, *, is_urgent: bool) -> None:
         """Gossip for which addresses this node may have open connections (`--keep-connections`).
@@ -199,7 +203,7 @@ class GossipMetadata:
         """
         return all(reads_full_metadata(member.meta) for member in self._gossip.current)
 
-    def _by_node(self) -> dict[NodeName, bytes]:
+    def _metadata_by_node(self) -> dict[NodeName, bytes]:
         by_node = {member.name: member.meta for member in self._gossip.current}
         if any(map(is_shortened, by_node.values())) and self._all_read_full_copies():
             by_node = {name: completed(by_node[name], self._full_copy(name)) for name in by_node}

@@ -30,8 +30,8 @@ class Renumbering:
         The Node is tracked once it loses `used`. If it never listed `used`, a user has chosen that
         address, and no replacement is offered.
         """
-        before = _parsed(old)
-        after = _parsed(new)
+        before = _parse_addresses(old)
+        after = _parse_addresses(new)
         has_lost_used = used in before and used not in after
         if has_lost_used or name in self._addresses:
             self._addresses[name] = after
@@ -51,5 +51,5 @@ class Renumbering:
         return [other for other in current if other.version == ip.version]
 
 
-def _parsed(texts: Iterable[str]) -> list[IPAddress]:
+def _parse_addresses(texts: Iterable[str]) -> list[IPAddress]:
     return [ip for ip in map(parse_address, texts) if not isinstance(ip, BadAddress)]

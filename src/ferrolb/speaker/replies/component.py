@@ -154,7 +154,7 @@ class Replies:
 
     async def _update_routes(self) -> None:
         obstacle = await self._obstacle()  # also without the annotation, for `facts`
-        addresses = self._routed_here()
+        addresses = self._routed_addresses()
         interfaces = (self._interfaces.by_index[index] for index in self._interfaces.usable)
         subnets = {interface.name: interface.subnets for interface in interfaces}
         routes, unplaced = next_hops({} if obstacle else addresses, subnets)
@@ -184,7 +184,7 @@ class Replies:
             _warn(REPLY_VIA, obstacle)
         return len(wanted) == len(routes)
 
-    def _routed_here(self) -> dict[IPAddress, list[L2Advertisement]]:
+    def _routed_addresses(self) -> dict[IPAddress, list[L2Advertisement]]:
         """Return the addresses whose replies this node routes, with their advertisements."""
         announced = (ip for one in self._layer2.announced.values() for ip in one.addresses)
         served, own = {*announced, *self._carried()}, {*self._own_addresses()}

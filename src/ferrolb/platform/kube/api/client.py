@@ -155,7 +155,7 @@ class ListOptions:
 
     def params(self) -> dict[str, str]:
         """Return the query parameters."""
-        return _without_empty(
+        return _drop_empty_values(
             {
                 "limit": str(self.limit or ""),
                 "continue": self.continue_from,
@@ -180,7 +180,7 @@ class WatchOptions:
 
     def params(self) -> dict[str, str]:
         """Return the query parameters; bookmarks are always asked for."""
-        return _without_empty(
+        return _drop_empty_values(
             {
                 "watch": "true",
                 "allowWatchBookmarks": "true",
@@ -301,7 +301,7 @@ class ApiClient:
         Raises:
             ApiError: the request failed. As in all methods, the HTTP status selects the subclass.
         """
-        return await self._patiently(lambda: self._send(self._get_request(path)))
+        return await self._retry_while_busy(lambda: self._send(self._get_request(path)))
 
     async def list_page(self, path: ApiPath, options: ListOptions | None = None) -> bytes:
         """Read one page of a collection."""
@@ -310,7 +310,7 @@ class ApiClient:
         send = partial(
             self._send, timeout_s=self._settings.list_timeout_s, max_bytes=MAX_LIST_BYTES
         )
-        return await self._patiently(lambda: send(build()))
+        return await self._retry_while_busy(lambda: send(build()))
 
     async def create(self, path: ApiPath, body: JsonObject | bytes) -> bytes:
         """Create an object in a collection; return it as stored."""
@@ -369,7 +369,7 @@ class ApiClient:
         self, path: ApiPath, params: Mapping[str, str], *, silence_s: float
     ) -> AsyncIterator[AsyncIterator[bytes]]:
         """Like `stream_watch`, for any response that consists of lines."""
-        response = await self._patiently(lambda: self._open_stream(path, params, silence_s))
+        response = await self._retry_while_busy(lambda: self._open_stream(path, params, silence_s))
         try:
             async with aclosing(_lines(response)) as lines:
                 yield lines
@@ -385,7 +385,7 @@ class ApiClient:
             response = await self._open(request)
             if response.status_code >= 300:
                 raise await self._error(response, await _body(response, MAX_OBJECT_BYTES))
-        self._granted(request)
+        self._note_right_granted(request)
         return response
 
     def _get_request(
@@ -398,7 +398,7 @@ class ApiClient:
         with _checked_url():
             return self._http.build_request("GET", path, params=params, headers=headers)
 
-    async def _patiently(self, read: Callable[[], Awaitable[T]]) -> T:
+    async def _retry_while_busy(self, read: Callable[[], Awaitable[T]]) -> T:
         """Repeat a read while the server says that it is busy, after the time that it names."""
         for _ in range(self._settings.busy_retries):
             try:
@@ -442,7 +442,7 @@ class ApiClient:
             content = await _body(response, max_bytes)
         if response.status_code >= 300:
             raise await self._error(response, content)
-        self._granted(request)
+        self._note_right_granted(request)
         return content
 
     @asynccontextmanager
@@ -471,7 +471,7 @@ class ApiClient:
                 self._rights.on_refused(error.right)
         return error
 
-    def _granted(self, request: httpx2.Request) -> None:
+    def _note_right_granted(self, request: httpx2.Request) -> None:
         if self._rights is not None and self._rights.missing:
             self._rights.on_granted(request.method, self._api_path(request))
 
@@ -588,5 +588,5 @@ def _describe(request: httpx2.Request, text: str) -> str:
     return f"{request.method} {request.url.path}: {text}"
 
 
-def _without_empty(params: dict[str, str]) -> dict[str, str]:
+def _drop_empty_values(params: dict[str, str]) -> dict[str, str]:
     return {name: value for name, value in params.items() if value}

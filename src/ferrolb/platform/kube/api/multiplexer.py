@@ -63,7 +63,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
         """Send a request over a shared HTTP/2 connection, or else by HTTP/1.1."""
         for _ in range(_TRIES):
-            connection = await self._shared(len(request.content))
+            connection = await self._acquire_shared_connection(len(request.content))
             if connection is None:
                 return await self._lanes.handle_async_request(request)
             try:
@@ -88,7 +88,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
                 self._connecting.cancel()
                 await asyncio.wait({self._connecting})
 
-    async def _shared(self, body_bytes: int) -> SharedConnection | None:
+    async def _acquire_shared_connection(self, body_bytes: int) -> SharedConnection | None:
         """Return an HTTP/2 connection with room for a request; None if it must use HTTP/1.1."""
         identity = self._identity()
         if identity is not self._current:
@@ -96,7 +96,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
             for connection in self._connections:
                 connection.retire()
         while True:
-            free = self._free()
+            free = self._find_free_connection()
             if free is not None:
                 return free if free.has_room(body_bytes) else None
             if clock.now() < self._lanes_until:
@@ -109,7 +109,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
             # a request that gives up waiting does not end what the others wait for
             await asyncio.shield(self._connecting)
 
-    def _free(self) -> SharedConnection | None:
+    def _find_free_connection(self) -> SharedConnection | None:
         """Return a connection that takes another request, and forget those that have ended."""
         for connection in self._connections.copy():
             if not connection.is_open:

@@ -159,11 +159,11 @@ class ServiceCondition(msgspec.Struct, frozen=True, gc=False):
     def __post_init__(self) -> None:
         # nearly all Services have the same texts; copies would cost 3 MB at 10,000
         for name in ("type", "status", "reason", "message"):
-            msgspec.structs.force_setattr(self, name, _shared(getattr(self, name)))
+            msgspec.structs.force_setattr(self, name, _intern(getattr(self, name)))
 
 
 @lru_cache(maxsize=64)
-def _shared(text: str) -> str:
+def _intern(text: str) -> str:
     return text
 
 
@@ -245,10 +245,10 @@ _content_decoder = msgspec.json.Decoder(dict[str, Any])
 
 def unknown_annotations(data: bytes | msgspec.Raw, known: tuple[str, ...] = ()) -> tuple[str, ...]:
     """Return up to `_MAX_UNKNOWN` annotation names that resemble ours but are not in `known`."""
-    return _unknown(_annotations_decoder.decode(data).metadata.annotations or {}, known)
+    return _unknown_annotations(_annotations_decoder.decode(data).metadata.annotations or {}, known)
 
 
-def _unknown(names: dict[str, msgspec.Raw], known: tuple[str, ...]) -> tuple[str, ...]:
+def _unknown_annotations(names: dict[str, msgspec.Raw], known: tuple[str, ...]) -> tuple[str, ...]:
     unknown = sorted(
         name for name in names if name not in known and LIKE_OUR_ANNOTATIONS.search(name)
     )
@@ -265,7 +265,7 @@ def decode_service(data: bytes | msgspec.Raw) -> ServiceObject:
     if service.metadata.annotations is None:
         return service
     written = _annotations_decoder.decode(data).metadata.annotations or {}
-    unknown = _unknown(written, ServiceAnnotations.__struct_encode_fields__)
+    unknown = _unknown_annotations(written, ServiceAnnotations.__struct_encode_fields__)
     others = [
         (name, str(msgspec.json.decode(value) or "")[:_MAX_OTHER_CHARS])
         for name, value in written.items()

@@ -437,16 +437,18 @@ class PodObject(msgspec.Struct, frozen=True, gc=False):
         if containers and not any(container.state.running is not None for container in containers):
             return False
         # for a silent node, Kubernetes sets Ready to False and leaves ContainersReady as it was
-        is_lost = self._says("Ready", "False") and self._says("ContainersReady", "True")
+        is_lost = self._find_condition("Ready", "False") and self._find_condition(
+            "ContainersReady", "True"
+        )
         return not is_lost
 
     @property
     def unready_since(self) -> datetime | None:
         """Since when the Pod has not been ready; None if it is ready, or that is unknown."""
-        found = self._says("Ready", "False")
+        found = self._find_condition("Ready", "False")
         return found.lastTransitionTime if found is not None else None
 
-    def _says(self, kind: str, status: str) -> _PodCondition | None:
+    def _find_condition(self, kind: str, status: str) -> _PodCondition | None:
         conditions = self.status.conditions if self.status is not None else None
         found = (
             condition

@@ -148,7 +148,7 @@ class _Builder:
             value = event.value if event.style else resolve_scalar(event.value)
         else:
             try:
-                value = _tagged(event)
+                value = _parse_tagged_scalar(event)
             except ValueError:
                 raise YamlError(self._line(event), "a value that does not fit its tag") from None
         if isinstance(value, float) and not math.isfinite(value):
@@ -202,7 +202,7 @@ class _Builder:
             raise YamlError(self._line(event), f"nesting beyond the limit of {MAX_DEPTH} levels")
 
 
-def _tagged(event: yaml.ScalarEvent) -> Scalar:
+def _parse_tagged_scalar(event: yaml.ScalarEvent) -> Scalar:
     """Return the value of a scalar with a tag; an unknown tag leaves it text."""
     if event.tag == _TAG + "binary":
         content = base64.b64decode(event.value.replace("\n", ""), validate=True)

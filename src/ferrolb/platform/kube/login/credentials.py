@@ -134,19 +134,19 @@ class PluginAuth(httpx2.Auth):
         credentials = self._credentials
         limits = request.extensions.get(TIME_LIMITS, ()) if self._is_attended else ()
         if credentials is None or credentials.is_expired(now=self._now()):
-            with _paused(limits):
-                credentials = await self._renewed(credentials)
+            with _pause_timeouts(limits):
+                credentials = await self._newer_credentials(credentials)
         _authorize(request, credentials)
         response = yield request
         if response.status_code != _UNAUTHORIZED:
             return
-        with _paused(limits):
-            renewed = await self._renewed(credentials)
+        with _pause_timeouts(limits):
+            renewed = await self._newer_credentials(credentials)
         if renewed is not credentials:
             _authorize(request, renewed)
             yield request
 
-    async def _renewed(self, old: Credentials | None) -> Credentials:
+    async def _newer_credentials(self, old: Credentials | None) -> Credentials:
         """Return credentials newer than `old`, running the credential plugin if there are none.
 
         Cancelling the caller does not stop the plugin, because the next request needs its result.
@@ -178,7 +178,7 @@ class PluginAuth(httpx2.Auth):
 
 
 @contextmanager
-def _paused(limits: Sequence[asyncio.Timeout]) -> Iterator[None]:
+def _pause_timeouts(limits: Sequence[asyncio.Timeout]) -> Iterator[None]:
     """Suspend a request's time-outs during the block, in which a person may be logging in."""
     loop = asyncio.get_running_loop()
     left = [

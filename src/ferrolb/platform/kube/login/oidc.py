@@ -56,7 +56,7 @@ class OidcLogin:
             if saved is not None and not saved.is_expired(now=datetime.now(UTC)):
                 return saved
             # locked first, so that the refresh token is not spent if its successor cannot be saved
-            with _locked(self._entry.file) as file:
+            with _open_locked(self._entry.file) as file:
                 tokens = await self._refresh(read_provider_config(self._entry))
                 _save(file, self._entry.name, tokens)
         except ConfigError as error:
@@ -151,7 +151,7 @@ def _content(response: httpx2.Response) -> Json:
 
 
 @contextmanager
-def _locked(path: Path) -> Iterator[BinaryIO]:
+def _open_locked(path: Path) -> Iterator[BinaryIO]:
     """Open a kubeconfig for writing, under the lock file that kubectl uses."""
     lock = Path(f"{path}.lock")
     with ExitStack() as stack:

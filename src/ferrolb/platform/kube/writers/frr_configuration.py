@@ -88,7 +88,7 @@ class FrrNode:
         if self.peers:
             bgp["routers"] = _routers(self, form)
         if self.bfd_profiles:
-            profiles = _by_name(self.bfd_profiles)
+            profiles = _sort_by_name(self.bfd_profiles)
             bgp["bfdProfiles"] = [_bfd_profile(profile, form) for profile in profiles]
         return {
             "bgp": bgp,
@@ -97,7 +97,7 @@ class FrrNode:
         }
 
 
-def _by_name(profiles: Iterable[BfdProfile]) -> list[BfdProfile]:
+def _sort_by_name(profiles: Iterable[BfdProfile]) -> list[BfdProfile]:
     return sorted(profiles, key=lambda profile: profile.name)
 
 
@@ -143,7 +143,7 @@ def _neighbor(peer: BgpPeer, routes: _Routes, form: FrrForm) -> JsonObject:
         **form.extras(peer),
         **_timers(peer),
         **_password(peer),
-        "toAdvertise": _to_advertise(routes),
+        "toAdvertise": _to_advertise_field(routes),
         "toReceive": {"allowed": {"mode": _FILTERED}},
     }
     if peer.bfd_profile:
@@ -190,18 +190,20 @@ def _password(peer: BgpPeer) -> JsonObject:
     return {"passwordSecret": secret}
 
 
-def _to_advertise(routes: _Routes) -> JsonObject:
+def _to_advertise_field(routes: _Routes) -> JsonObject:
     allowed: JsonObject = {"mode": _FILTERED}
     if routes:
         allowed["prefixes"] = [text for text, _ in routes]
     found: JsonObject = {"allowed": allowed}
-    by_preference = _grouped(routes, lambda route: [route.local_pref] if route.local_pref else [])
+    by_preference = _group_prefixes(
+        routes, lambda route: [route.local_pref] if route.local_pref else []
+    )
     if by_preference:
         found["withLocalPref"] = [
             {"localPref": preference, "prefixes": by_preference[preference]}
             for preference in sorted(by_preference)
         ]
-    by_community = _grouped(
+    by_community = _group_prefixes(
         routes, lambda route: [_community(community) for community in route.communities]
     )
     if by_community:
@@ -212,7 +214,9 @@ def _to_advertise(routes: _Routes) -> JsonObject:
     return found
 
 
-def _grouped(routes: _Routes, keys_of: Callable[[Route], Iterable[_Key]]) -> dict[_Key, list[Json]]:
+def _group_prefixes(
+    routes: _Routes, keys_of: Callable[[Route], Iterable[_Key]]
+) -> dict[_Key, list[Json]]:
     """Group the routes' prefixes by an attribute, such as community, that `keys_of` returns."""
     found: dict[_Key, list[Json]] = {}
     for text, route in routes:

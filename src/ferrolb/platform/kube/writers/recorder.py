@@ -283,26 +283,26 @@ class EventRecorder(Recorder):
     async def _create_or_patch(self, write: EventWrite) -> int:
         if not write.is_new:
             with suppress(NotFoundError):  # it expired
-                await self._patch(write, {**_last_said(write), "count": write.count})
+                await self._patch(write, {**_last_occurrence_patch(write), "count": write.count})
                 return 0
         try:
-            with self._attempting(
+            with self._track_attempt(
                 write.key, _UnconfirmedWrite(write.count, write.count, _timestamp(write.first))
             ):
                 await self._client.create(EVENTS.path(_namespace(write)), self._body(write))
         except AlreadyExistsError:
-            return await self._count_on(write)
+            return await self._add_to_existing_count(write)
         self._unconfirmed.pop(write.key, None)
         return 0
 
-    async def _count_on(self, write: EventWrite) -> int:
+    async def _add_to_existing_count(self, write: EventWrite) -> int:
         """Add our occurrences to the `count` of an Event that turned out to exist already.
 
         Return the part of the count that earlier processes wrote; our own writes whose responses
         were lost are not counted twice. RBAC does not let us read Events, so the stored count is
         taken from the response to a patch.
         """
-        found = await self._patch(write, _last_said(write))
+        found = await self._patch(write, _last_occurrence_patch(write))
         count = found.get("count")
         counted = count if isinstance(count, int) else 1
         first = found.get("firstTimestamp")
@@ -312,13 +312,13 @@ class EventRecorder(Recorder):
                 earlier = attempt.total - attempt.own
         total = earlier + write.count
         if total != counted:
-            with self._attempting(write.key, _UnconfirmedWrite(total, write.count)):
+            with self._track_attempt(write.key, _UnconfirmedWrite(total, write.count)):
                 await self._patch(write, {"count": total})
         self._unconfirmed.pop(write.key, None)
         return earlier
 
     @contextmanager
-    def _attempting(self, key: EventKey, attempt: _UnconfirmedWrite) -> Iterator[None]:
+    def _track_attempt(self, key: EventKey, attempt: _UnconfirmedWrite) -> Iterator[None]:
         """Wrap an Event's write, and remember `attempt` if no response arrives.
 
         The write may have succeeded, and a retry must not add to the Event's `count` a second time.
@@ -388,7 +388,7 @@ def _namespace(write: EventWrite) -> str:
     return write.key.namespace or CLUSTER_SCOPED_NAMESPACE
 
 
-def _last_said(write: EventWrite) -> JsonObject:
+def _last_occurrence_patch(write: EventWrite) -> JsonObject:
     change: JsonObject = {"lastTimestamp": _timestamp(write.last)}
     if write.is_combined:
         change["message"] = write.note.message

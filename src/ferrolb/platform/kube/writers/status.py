@@ -225,7 +225,7 @@ class StatusWriter:
                 code=409,
             )
         path = resource.path(meta.namespace, meta.name, _STATUS)
-        return await self._client.update(path, _merged(current, change))
+        return await self._client.update(path, _apply_merge_patch(current, change))
 
 
 def service_patch(
@@ -283,7 +283,7 @@ def _version(content: JsonObject) -> Json:
     return object_at(content, "metadata").get("resourceVersion")
 
 
-def _merged(content: JsonObject, change: JsonObject) -> JsonObject:
+def _apply_merge_patch(content: JsonObject, change: JsonObject) -> JsonObject:
     """Return `content` with the JSON merge patch `change` applied (RFC 7386).
 
     The development server's `apimachinery` package can do this too, but is costly to import.
@@ -293,7 +293,7 @@ def _merged(content: JsonObject, change: JsonObject) -> JsonObject:
         if value is None:
             result.pop(name, None)
         elif isinstance(value, dict):
-            result[name] = _merged(object_at(result, name), value)
+            result[name] = _apply_merge_patch(object_at(result, name), value)
         else:
             result[name] = value
     return result

@@ -91,7 +91,8 @@ def command(ctx: click.Context, /, **_params: object) -> None:
         binaries = find_binaries(os.environ)
     except (LogLevelError, EnvtestError) as error:
         raise click.ClickException(str(error)) from error
-    nodes, controllers = flags.nodes, flags.controllers
+    nodes = flags.nodes
+    controllers = flags.controllers
     usual = ALL_CONTROLLERS if nodes else DEFAULT_CONTROLLERS
     chosen = [name.strip() for name in (controllers or "").split(",")]
     options = EnvtestOptions(

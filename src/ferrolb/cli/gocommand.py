@@ -30,7 +30,8 @@ def normalise(
     Raises:
         GoFlagError: a boolean flag with a value that is no boolean.
     """
-    known, bare = frozenset(flags), frozenset(booleans)
+    known = frozenset(flags)
+    bare = frozenset(booleans)
     result: list[str] = []
     for position, argument in enumerate(arguments):
         if argument == "--":

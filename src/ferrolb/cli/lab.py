@@ -181,8 +181,11 @@ def up(ctx: click.Context, /, **_params: object) -> None:
     flags = _UpFlags(**ctx.params)
     if flags.kubeconfig is not None and flags.api == ApiKind.REAL:
         raise click.UsageError("--api real and --kubeconfig exclude each other", ctx)
-    api, kube_proxy = ApiKind(flags.api), ProxyKind(flags.kube_proxy)
-    kubelet, kubelet_path, backend_path = KubeletKind(flags.kubelet), None, None
+    api = ApiKind(flags.api)
+    kube_proxy = ProxyKind(flags.kube_proxy)
+    kubelet = KubeletKind(flags.kubelet)
+    kubelet_path = None
+    backend_path = None
     if kubelet is KubeletKind.REAL:
         api, kube_proxy = ApiKind.REAL, ProxyKind.REAL
         kubelet_path, backend_path = find_node_programs()

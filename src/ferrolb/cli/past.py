@@ -61,7 +61,8 @@ def respond_about_past(
 async def _ask(
     asking: Asking, at: str, readings: Callable[[str], Sequence[Subject]], ignore: tuple[str, ...]
 ) -> Answer:
-    now, end = datetime.now(UTC), None
+    now = datetime.now(UTC)
+    end = None
     moment = parse_moment(at, now=now, find_zone=_find_zone)
     if asking.saved is None:
         async with asking.connect() as client:

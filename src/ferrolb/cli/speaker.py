@@ -347,7 +347,8 @@ def _gossip_options(
         default_failover_time,
     )
 
-    address, labels = flags.ml_bindaddr, flags.ml_labels
+    address = flags.ml_bindaddr
+    labels = flags.ml_labels
     port = flags.ml_bindport or str(DEFAULT_GOSSIP_PORT)
     if not (port.isascii() and port.isdigit() and 0 < int(port) < 1 << 16):
         raise click.ClickException(f"--ml-bindport: {port!r} is not a port number")
@@ -359,7 +360,8 @@ def _gossip_options(
         "give the Pod's, or 0.0.0.0 for every interface, there or in METALLB_ML_BIND_ADDR",
     )
     host = environment.get("METALLB_HOST") if bind_address.is_unspecified else None
-    folder, profile = flags.ml_secret_key_path, flags.failover_profile
+    folder = flags.ml_secret_key_path
+    profile = flags.failover_profile
     time_s = flags.failover_time
     if time_s is None:
         time_s, time_source = default_failover_time(environment)

@@ -116,7 +116,8 @@ class _Display:
             self._show(Answer(severity=Severity.UNKNOWN, code=error.code, verdict=str(error)))
 
     def _show(self, answer: Answer) -> None:
-        self.answer, output = answer, self._asking.output
+        self.answer = answer
+        output = self._asking.output
         shown = (
             answer if output in {"json", "yaml"} else render_text(answer, is_wide=output == "wide")
         )

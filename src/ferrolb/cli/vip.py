@@ -182,7 +182,8 @@ def status(listen: ListenAddress, output: str) -> None:
         with closing(HTTPConnection(listen.host, listen.port, timeout=10)) as connection:
             connection.request("GET", "/status")
             shown = json.load(connection.getresponse())
-        nodes, problems = shown["nodes"], shown["problems"]
+        nodes = shown["nodes"]
+        problems = shown["problems"]
     except (OSError, HTTPException, ValueError, LookupError, TypeError) as error:
         text = f"no `ferrolb vip` answers at {listen}: run this on its node, with its --listen"
         raise click.ClickException(text) from error
@@ -211,7 +212,8 @@ def _given_flags(ctx: click.Context) -> list[str]:
 def _options(flags: dict[str, Any]) -> VipOptions:
     from ferrolb.vip import VipOptions
 
-    addresses, peers = sorted(flags["addresses"], key=lambda ip: ip.version), flags["peers"]
+    addresses = sorted(flags["addresses"], key=lambda ip: ip.version)
+    peers = flags["peers"]
     bgp = [flags[name] for name in ("bgp_peers", "bgp_asn", "bgp_peer_asn")]
     mistakes = {
         "give the API's address with --address": not addresses,

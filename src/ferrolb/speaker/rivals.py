@@ -188,7 +188,9 @@ class Rivals:
             other.since = now
         other.missing_since = inf
         if uid != other.uid:
-            other.uid, other.has_returned, other.check_at = uid, True, inf
+            other.uid = uid
+            other.has_returned = True
+            other.check_at = inf
         other.is_rival = other.has_returned and is_marked
         if other.is_rival and other.check_at == inf:
             other.check_at = max(now + CHECK_S, self._last_check_at + CHECKS_APART_S)

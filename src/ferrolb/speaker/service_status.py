@@ -266,7 +266,8 @@ class ServiceStatusReconciler:
 
     def _next_step(self, key: ServiceKey) -> Action | RequeueAfter | None:
         """Return the next write to a Service's status objects, a delay, or None if correct."""
-        now, shares = clock.now(), self._shares(key)
+        now = clock.now()
+        shares = self._shares(key)
         self._observe_rivals(key, shares, now=now)
         spared = self._rivals.spared(key, now=now)
         objects = [obj for obj in self._objects(key) if obj.metadata.uid not in spared]

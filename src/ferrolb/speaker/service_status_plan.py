@@ -200,7 +200,8 @@ def plan_shares(
     actions: list[Action] = []
     rest = list(objects)
     for name in dict.fromkeys((node, *shares)):
-        own, wanted = [obj for obj in rest if is_own(obj, node=name)], None
+        own = [obj for obj in rest if is_own(obj, node=name)]
+        wanted = None
         rest = [obj for obj in rest if obj not in own]
         if (share := shares.get(name)) is not None:
             text = ",".join(map(str, share.addresses))

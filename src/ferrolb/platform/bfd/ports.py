@@ -48,7 +48,8 @@ class Ports:
         Raises:
             OSError: EADDRINUSE if another program has the port, or the port is left free for one.
         """
-        port, now = ListenAddress(route.local, route.device_index, number), time.monotonic()
+        port = ListenAddress(route.local, route.device_index, number)
+        now = time.monotonic()
         reserved = self.history.reserved(now=now)
         for version, other in sorted({(held.local.version, held.number) for held in reserved}):
             if not _has_socket(version, other):

@@ -180,7 +180,8 @@ class _Selector(BaseSelector):
         """Answer ARP and NDP requests until the loop has work, or `timeout` seconds have passed."""
         wait_s = -1.0 if timeout is None else max(timeout, 0.0)
         end = monotonic() + wait_s
-        answers, keys = self._answers, self._keys
+        answers = self._answers
+        keys = self._keys
         ready: list[tuple[SelectorKey, int]] = []
         while True:
             is_over = False
@@ -204,7 +205,8 @@ class _Selector(BaseSelector):
         Do nothing if the process was just frozen, since its addresses may have moved. `select`
         handles those requests, after calling `Beat.on_stall`.
         """
-        now, beat = monotonic(), self.beat
+        now = monotonic()
+        beat = self.beat
         if now - self._polled_at < POLL_EVERY_S:
             return
         if beat is not None and (beat.is_stall or now - beat.at > STALL_S):

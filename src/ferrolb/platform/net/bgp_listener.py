@@ -49,7 +49,8 @@ class BgpListener:
         """Set these peers' TCP MD5 passwords on the listening sockets, and remove all others."""
         before, self._passwords = self._passwords, passwords
         for peer in before.keys() | passwords.keys():
-            tcp, password = self._sockets.get(peer.version), passwords.get(peer, "")
+            tcp = self._sockets.get(peer.version)
+            password = passwords.get(peer, "")
             if tcp is None or before.get(peer, "") == password:
                 continue
             had_none = peer in self._unsigned or not before.get(peer)

@@ -51,7 +51,8 @@ async def count_connections(
         OSError: the kernel refuses.
         NetlinkError: its answer is malformed.
     """
-    wanted, local = {ip.packed: ip for ip in addresses}, {ip.packed for ip in own}
+    wanted = {ip.packed: ip for ip in addresses}
+    local = {ip.packed for ip in own}
     counts: Counter[IPAddress] = Counter()
     loop = asyncio.get_running_loop()
     with open_netfilter() as sock:

@@ -52,7 +52,8 @@ class Echoes:
 
     def send(self, ip: IPAddress) -> None:
         """Send one ICMP echo request. If the kernel refuses, it counts as lost."""
-        version, packed = ip.version, ip.packed
+        version = ip.version
+        packed = ip.packed
         head, body = bytes([_REQUEST[version], 0]), self._identifier + packed
         checksum = -int.from_bytes(head + body) % 0xFFFF  # RFC 1071; the kernel writes ICMPv6's
         # After a reply, the kernel need not check its neighbour by ARP, which may be lost.

@@ -74,7 +74,8 @@ class OwnedTables:
         return True
 
     def _is_intact(self, version: int) -> bool:
-        family, written = nft.FAMILIES[version].number, self._written[version]
+        family = nft.FAMILIES[version].number
+        written = self._written[version]
         return (
             len(written.rules) == written.rule_count
             and self._rules(family) == written.rules

@@ -154,7 +154,9 @@ class ReplyRules:
     def _entries(
         self, hop: NextHop, number: int, route: ReplyRoute
     ) -> Iterator[RoutingRule | TableRoute]:
-        table, index, mask = REPLY_TABLES[number], socket.if_nametoindex(hop.interface), self._mask
+        table = REPLY_TABLES[number]
+        index = socket.if_nametoindex(hop.interface)
+        mask = self._mask
         rule = RoutingRule(hop.version, table, _RULE_PRIORITY, mask.mark(number), mask.bits)
         yield rule  # first, because the next process finds the table by it
         if hop.version == 4:
@@ -173,9 +175,13 @@ class ReplyRules:
         return {*rules, *(route for table in tables for route in read_routes(*table))}
 
     def _fill(self, routes: NumberedRoutes, table: nft.Transaction) -> None:
-        requests, clearing, replies, bits = [], [], [], self._mask.bits
+        requests = []
+        clearing = []
+        replies = []
+        bits = self._mask.bits
         for hop, (number, route) in routes.items():
-            family, name = nft.FAMILIES[hop.version], f"addresses{number}"
+            family = nft.FAMILIES[hop.version]
+            name = f"addresses{number}"
             mark = self._mask.mark(number)
             table.set(name, {ip.packed: b"" for ip in route.addresses}, key=family.address)
             requests.append(

@@ -45,7 +45,8 @@ class RouterCheck:
 def _resolve(hop: NextHop) -> bool:
     """Use a router's entry as a packet would, and return whether it has a MAC address."""
     family = socket.AF_INET if hop.version == 4 else socket.AF_INET6
-    index, address = socket.if_nametoindex(hop.interface), attribute(_ADDRESS, hop.router.packed)
+    index = socket.if_nametoindex(hop.interface)
+    address = attribute(_ADDRESS, hop.router.packed)
     state, flags = _NONE, 0
     with suppress(FileNotFoundError):
         request = _ENTRY.pack(family, index, 0, 0) + address

@@ -93,11 +93,14 @@ async def is_proxy_healthy(
 
 
 async def _has_rules(host: str, *, used: Set[int], of_node: Set[int]) -> bool:
-    is_kube_proxy, offered, written = False, set(of_node), set[int]()
+    is_kube_proxy = False
+    offered = set(of_node)
+    written = set[int]()
     async with aclosing(_get(host, METRICS_PORT, "/metrics")) as answer:
         async for lines in answer:
             for name, labels, first_digit in _METRIC.findall(b"\n" + lines):
-                is_kube_proxy, versions = True, set(map(int, _FAMILY.findall(labels)))
+                is_kube_proxy = True
+                versions = set(map(int, _FAMILY.findall(labels)))
                 offered |= versions
                 if name == _LAST_SYNC and first_digit != b"0":
                     written |= versions or {4, 6}  # older releases have one line for both

@@ -141,7 +141,8 @@ class Streams:
 
         All existing TCP connections are aborted, and reported to the gossip as closed.
         """
-        streams, self._local = [*self._connecting, *self._open], local
+        streams = [*self._connecting, *self._open]
+        self._local = local
         self.close()
         for stream in streams:
             self._inputs.on_closed(stream)

@@ -81,7 +81,8 @@ def send_tickles(tickles: Iterable[Tickle]) -> None:
     for tickle in tickles:
         by_source[tickle.connection.local].append(tickle)
     for source, some in by_source.items():
-        ip, kind = ip_address(source), socket.SOCK_RAW | socket.SOCK_NONBLOCK
+        ip = ip_address(source)
+        kind = socket.SOCK_RAW | socket.SOCK_NONBLOCK
         # not kept open: such a socket gets a copy of every segment for its address
         with suppress(OSError), socket.socket(_FAMILIES[ip.version], kind, socket.SOL_TCP) as sock:
             sock.bind((str(ip), 0))

@@ -113,7 +113,8 @@ class Queue(Generic[K]):
 
         The delayed entry stays even if `add` has the key reconciled before that time.
         """
-        due, known = now + delay_s, self._delayed.due(key)
+        due = now + delay_s
+        known = self._delayed.due(key)
         if known is None or due < known:
             self._delayed.set(key, due)
 

@@ -29,7 +29,8 @@ class RankedKeys(Generic[K]):
 
     def add(self, key: K) -> None:
         """Put a key behind those of its rank; a key already present stays in its place."""
-        rank, known = self._rank(key), self._ranks.get(key)
+        rank = self._rank(key)
+        known = self._ranks.get(key)
         if rank == known:
             return
         if known is not None:

@@ -156,7 +156,8 @@ class DecisionLog:
             if number and number % _PIECE == 0:
                 yield True
             if subject in seen:  # its records must stay in order
-                open_lines, seen = {}, set()
+                open_lines = {}
+                seen = set()
             seen.add(subject)
             try:
                 fields, text = _build(describe)
@@ -200,7 +201,9 @@ class DecisionLog:
         reason = "start" if self._omitted == self._omitted_at_start else "budget"
         fields = {"kind": "omitted", "reason": reason, "count": self._omitted, "for": lasted_s}
         self._write(self._omitted_since, {**fields, "only": sorted(names)})
-        self._omitted, self._omitted_at_start, self._omitted_names = 0, 0, set()
+        self._omitted = 0
+        self._omitted_at_start = 0
+        self._omitted_names = set()
         self._omissions_timer.set(clock.now() + _OMISSIONS_S)
 
     def _write(self, at: float, fields: Fields) -> None:

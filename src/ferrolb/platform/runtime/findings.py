@@ -38,7 +38,8 @@ async def report_lasting(
     while True:
         await asyncio.sleep(BATCH_S)
         changed.clear()
-        found, now = find(), clock.now()
+        found = find()
+        now = clock.now()
         due = {_key(finding): due.get(_key(finding), now + _delay_s(finding)) for finding in found}
         report([finding for finding in found if due[_key(finding)] <= now])
         deadline = min((at for at in due.values() if at > now), default=None)

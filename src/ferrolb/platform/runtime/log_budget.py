@@ -51,7 +51,8 @@ class LogBudget:
         objects have. This saves part of the log's byte budget for other records.
         """
         if now >= self._window_ends:
-            self._window_ends, self._counts = now + _WINDOW_S, {}
+            self._window_ends = now + _WINDOW_S
+            self._counts = {}
         if subject not in self._counts and len(self._counts) >= _BULK:
             return _RESERVE_FROM_BULK
         self._counts[subject] = self._counts.get(subject, 0) + 1

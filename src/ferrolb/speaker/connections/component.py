@@ -166,7 +166,8 @@ class Connections:
     async def _update(self) -> None:
         known = {interface.name for interface in self._interfaces.by_index.values()}
         obstacle = self._fault or await self._proxy.obstacle(known)
-        now, interfaces = self._shared.now(), self._forwarding_interfaces()
+        now = self._shared.now()
+        interfaces = self._forwarding_interfaces()
         routed = (ip for key in self._routed() for ip in self._addresses.get(key, ()))
         self._carried.on_announced((*self._announced(), *routed), now=now)
         if (members := self._members) is not None:
@@ -232,7 +233,8 @@ class Connections:
         That depends on which interfaces lead to the clients. They are assumed to be in the subnets
         of the Services' addresses, or else behind the default gateway.
         """
-        known, several = self._interfaces.by_index, interfaces if len(interfaces) > 1 else ()
+        known = self._interfaces.by_index
+        several = interfaces if len(interfaces) > 1 else ()
         strict = [
             interface.index
             for interface in several
@@ -240,7 +242,8 @@ class Connections:
         ]
         if not strict:
             return frozenset()
-        routed, to_clients = {ip for ip in self._every_address() if ip.version == 4}, set[int]()
+        routed = {ip for ip in self._every_address() if ip.version == 4}
+        to_clients = set[int]()
         for interface in interfaces:
             if near := {ip for subnet in interface.subnets for ip in routed if ip in subnet}:
                 to_clients.add(interface.index)

@@ -132,7 +132,8 @@ class Facts:
             await asyncio.sleep(SAMPLE_S)
 
     def _sample(self, connections: Connections | None, forwarding: Forwarding | None) -> NodeFacts:
-        options, settings = self._shared.options, self._interface_settings()
+        options = self._shared.options
+        settings = self._interface_settings()
         server_time = self._shared.client.server_time
         wall = self._clock.read(datetime.now(UTC), server_time, now=self._shared.now())
         return NodeFacts(
@@ -209,7 +210,8 @@ class Facts:
         return closed
 
     def _gossip(self, forwarding: Forwarding | None) -> GossipFacts | None:
-        gossip, members = self._shared.options.gossip, self._members
+        gossip = self._shared.options.gossip
+        members = self._members
         if gossip is None or members is None:
             return None
         relayed = (
@@ -238,13 +240,16 @@ class Facts:
         )
 
     def _hears_other_key(self, drops: Mapping[str, int]) -> bool:
-        count, now = sum(drops.get(reason, 0) for reason in _OTHER_KEY), self._shared.now()
+        count = sum(drops.get(reason, 0) for reason in _OTHER_KEY)
+        now = self._shared.now()
         return count > 0 and now - self._unreadable.observe([count], now)[count] < OTHER_KEY_S
 
     def _unreached_speakers(self) -> tuple[UnreachedFacts, ...]:
         if self._members is None:
             return ()
-        now, dead, nodes = self._shared.now(), self._members.dead, self._shared.watches.nodes
+        now = self._shared.now()
+        dead = self._members.dead
+        nodes = self._shared.watches.nodes
         patience_s = UNREACHED_S + UNREACHED_PER_MEMBER_S * self._members.count()
         missing = sorted(name for name in self._members.missing if nodes.get(("", name)))
         return tuple(

@@ -52,7 +52,8 @@ class SessionObserver:
 
     async def scan(self) -> None:
         """Search for other BGP programs, if a session has changed or the last search is old."""
-        routers, began = list(self._routers()), self._now()
+        routers = list(self._routers())
+        began = self._now()
         states = {router.peer.name: router.record.session is not None for router in routers}
         if began < self._rests_until or (states == self._scanned and began < self._due_at):
             return

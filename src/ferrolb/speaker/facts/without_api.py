@@ -35,7 +35,8 @@ class SpeakersWithoutApi:
 
     def report(self) -> tuple[NodeName, ...]:
         """Keep a Warning on each Node that this speaker has to report, and return their names."""
-        by_node, now = self._members.metadata.of_working_peers, self._shared.now()
+        by_node = self._members.metadata.of_working_peers
+        now = self._shared.now()
         lacking = self._nodes_without_api(by_node) if self._members.metadata.report.has_api else []
         onsets = self._onsets.observe(lacking, now)
         lasting = [name for name, since in onsets.items() if now - since >= PATIENCE_S]

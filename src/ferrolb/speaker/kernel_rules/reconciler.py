@@ -76,7 +76,9 @@ class RuleReconciler(Generic[_Rules]):
         except (OSError, NetlinkError) as error:
             self.error = error
         else:
-            self.written, self.error, self._valid_until = wanted, None, now + self._renew_s
+            self.written = wanted
+            self.error = None
+            self._valid_until = now + self._renew_s
 
     async def run(
         self, update: Callable[[], Awaitable[None]], *, is_used: Callable[[], bool] = lambda: True

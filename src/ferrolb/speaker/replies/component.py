@@ -115,13 +115,15 @@ class Replies:
     def reconcile(self, key: ServiceKey) -> None:
         """Note which rules a Service needs, after layer 2 and BGP have decided it."""
         was_routed, was_pinged = self._routed.pop(key, None), self._pinged.pop(key, ())
-        pinged, view = self._bgp.pinged(key), self._annotated_view
+        pinged = self._bgp.pinged(key)
+        view = self._annotated_view
         if view is not None and (obj := self._shared.watches.services.get(key)) is not None:
             service = announced_service_from(obj)
             advertisements = advertisements_in_force(service, view)
             if routing := [one for one in advertisements if one.reply_via]:
                 self._routed[key] = addresses_of(service), routing
-            announced, node = self._layer2.announced.get(key), self._shared.node
+            announced = self._layer2.announced.get(key)
+            node = self._shared.node
             if announced and any(one.answers_ping and node in one.nodes for one in advertisements):
                 pinged += announced.addresses
         if pinged:
@@ -167,7 +169,8 @@ class Replies:
 
     async def _write_routes(self, routes: Mapping[NextHop, ReplyRoute]) -> bool:
         """Write the rules for replies; return whether there was a mark for each router."""
-        around, now = self._surroundings, self._shared.now()
+        around = self._surroundings
+        now = self._shared.now()
         routes = await asyncio.to_thread(around.fit, routes, self._own_addresses(), now=now)
         self._numbers = numbers = number_hops(
             routes, self._numbers, capacity=self._mask.capacity, taken=around.taken_numbers
@@ -187,7 +190,8 @@ class Replies:
     def _routed_addresses(self) -> dict[IPAddress, list[L2Advertisement]]:
         """Return the addresses whose replies this node routes, with their advertisements."""
         announced = (ip for one in self._layer2.announced.values() for ip in one.addresses)
-        served, own = {*announced, *self._carried()}, {*self._own_addresses()}
+        served = {*announced, *self._carried()}
+        own = {*self._own_addresses()}
         found: dict[IPAddress, list[L2Advertisement]] = {}
         for ips, advertisements in self._routed.values():
             selecting = [one for one in advertisements if self._shared.node in one.nodes]

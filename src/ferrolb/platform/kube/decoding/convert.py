@@ -44,7 +44,8 @@ _ANNOTATION_FIELDS: Final = tuple(
 
 def service_from(obj: ServiceObject) -> Service:
     """Convert an API Service to a `model.Service`; invalid field values never raise."""
-    meta, spec = obj.metadata, obj.spec or _NO_SPEC
+    meta = obj.metadata
+    spec = obj.spec or _NO_SPEC
     external_ips = spec.externalIPs or ()
     return Service(
         key=ServiceKey(meta.namespace, meta.name),

@@ -196,7 +196,8 @@ def decode_l2_status(data: bytes | msgspec.Raw) -> ServiceStatusObject:
         msgspec.DecodeError: not JSON, or a field has a type that the schema does not allow.
     """
     wire = _decoder.decode(data)
-    labels, status = _labels(wire.metadata), wire.status or _WireStatus()
+    labels = _labels(wire.metadata)
+    status = wire.status or _WireStatus()
     content = ServiceStatusContent(
         node=sys.intern(status.node),
         serviceName=_service(status, labels),
@@ -213,7 +214,8 @@ def decode_bgp_status(data: bytes | msgspec.Raw) -> ServiceStatusObject:
         msgspec.DecodeError: not JSON, or a field has a type that the schema does not allow.
     """
     wire = _decoder.decode(data)
-    labels, status = _labels(wire.metadata), wire.status or _WireStatus()
+    labels = _labels(wire.metadata)
+    status = wire.status or _WireStatus()
     content = BgpStatusContent(
         node=sys.intern(status.node),
         serviceName=_service(status, labels),
@@ -245,7 +247,8 @@ def _service(status: _WireStatus, labels: ServiceStatusLabels | None) -> str:
 
 
 def _labels(meta: _WireMeta) -> ServiceStatusLabels | None:
-    wire, annotations = meta.labels, meta.annotations or _WireAnnotations()
+    wire = meta.labels
+    annotations = meta.annotations or _WireAnnotations()
     if wire is None or wire.node is None or wire.service is None or wire.namespace is None:
         return None
     return ServiceStatusLabels(

@@ -306,7 +306,8 @@ def decode_endpoint_slice(data: bytes | msgspec.Raw) -> EndpointSliceObject:
         msgspec.DecodeError: not JSON, or a field has a type that the API does not allow.
     """
     wire = _slice_decoder.decode(data)
-    meta, labels = wire.metadata, wire.metadata.labels
+    meta = wire.metadata
+    labels = wire.metadata.labels
     usable = [endpoint for endpoint in wire.endpoints or () if _is_usable(endpoint.conditions)]
     nodes = {sys.intern(endpoint.nodeName) for endpoint in usable if endpoint.nodeName}
     staying = [endpoint for endpoint in usable if not _is_terminating(endpoint.conditions)]

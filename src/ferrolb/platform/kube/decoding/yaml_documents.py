@@ -111,7 +111,9 @@ class _Builder:
     def document(self, text: str, *, first_line: int) -> Json:
         """Return the first document in `text`; None if there is none."""
         data = text.encode()
-        self._first_line, self._anchors, self._events = first_line, {}, yaml.parse(data, _PARSER)
+        self._first_line = first_line
+        self._anchors = {}
+        self._events = yaml.parse(data, _PARSER)
         try:
             root = next(
                 (event for event in self._events if isinstance(event, yaml.NodeEvent)), None

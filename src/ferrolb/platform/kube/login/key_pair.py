@@ -38,7 +38,8 @@ def _load_encrypted(context: ssl.SSLContext, *, chain: bytes, key: bytes) -> Non
     from cryptography import exceptions, x509  # noqa: PLC0415
     from cryptography.hazmat.primitives import serialization  # noqa: PLC0415
 
-    password, pem = os.urandom(32).hex().encode(), serialization.Encoding.PEM
+    password = os.urandom(32).hex().encode()
+    pem = serialization.Encoding.PEM
     try:
         # only the certificates: `chain` may contain the key as well
         public = b"".join(

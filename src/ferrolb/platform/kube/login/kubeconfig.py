@@ -202,7 +202,8 @@ def _login(found: dict[str, dict[str, _Found]], current: Json) -> Login:
     cluster, file = _entry(found, "clusters", context.cluster or "", Cluster)
     if cluster.certificate_authority:
         cluster.certificate_authority = str(file.parent / cluster.certificate_authority)
-    user, entry = User(), None
+    user = User()
+    entry = None
     if context.user:
         user, file = _entry(found, "users", context.user, User)
         entry = UserEntry(file, context.user)

@@ -72,7 +72,8 @@ class OidcLogin:
         """Return the new tokens by their names in the kubeconfig (RFC 6749 section 6)."""
         if not config.get("refresh-token"):
             raise CredentialsError("oidc: no valid id-token and no refresh-token; log in again")
-        issuer, client = config.get("idp-issuer-url", "").rstrip("/"), config.get("client-id", "")
+        issuer = config.get("idp-issuer-url", "").rstrip("/")
+        client = config.get("client-id", "")
         discovery = await self._request(config, f"{issuer}/.well-known/openid-configuration")
         endpoint = text_at(_content(discovery), "token_endpoint")
         if not endpoint:

@@ -145,7 +145,8 @@ class Cache(Generic[T]):
 
         Later watch events for the same or an older version of the object are ignored.
         """
-        key, version = key_of(obj), version_of(obj.metadata.resourceVersion)
+        key = key_of(obj)
+        version = version_of(obj.metadata.resourceVersion)
         if self._is_stale(key, version):
             return False
         if key not in self._objects and 0 < version <= self._seen:
@@ -197,7 +198,8 @@ class Cache(Generic[T]):
 
     def put(self, obj: T) -> bool:
         """Store an object from a list or a watch; return whether it changed the cache."""
-        key, version = key_of(obj), version_of(obj.metadata.resourceVersion)
+        key = key_of(obj)
+        version = version_of(obj.metadata.resourceVersion)
         if self._is_stale(key, version):
             return False
         if key in self._outdated and key not in self._unreadable and obj == self._objects[key]:

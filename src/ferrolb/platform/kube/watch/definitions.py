@@ -130,7 +130,8 @@ class Definition:
 
     def on_listed(self) -> None:
         """Note that the CRD exists, because a list of its objects has succeeded."""
-        self._is_missing, self._was_listed = False, True
+        self._is_missing = False
+        self._was_listed = True
         self._apply()
 
     def on_undefined(self) -> None:

@@ -91,7 +91,8 @@ class EndpointIndex:
         refusing: Iterable[NodeName] = (),
     ) -> None:
         """Add to a Service's endpoints what a speaker has found out about its rollout."""
-        before, progress = self._progress.pop(key, None), (frozenset(arriving), frozenset(refusing))
+        before = self._progress.pop(key, None)
+        progress = (frozenset(arriving), frozenset(refusing))
         if any(progress):
             self._progress[key] = progress
         if self._progress.get(key) != before:

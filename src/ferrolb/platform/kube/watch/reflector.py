@@ -361,7 +361,8 @@ class Reflector(Generic[T]):
         """Apply a watch's events to the cache, until the watch ends or a new list is due."""
         # A server that shuts down ends its watches in order, and a paused process may find the
         # next server there without any failed request. Only the new connection shows it.
-        opened_at, before = clock.now(), self._reconnections
+        opened_at = clock.now()
+        before = self._reconnections
         self._reconnections = self._client.count_reconnections()
         self._state.on_open(
             now=opened_at,

@@ -198,7 +198,9 @@ class ConfigurationState:
             return await self._adopt(await self._get())
         except NotFoundError:
             pass
-        name, need, now = self._identity.name, Need(wanted=True, found=False), self._clock()
+        name = self._identity.name
+        need = Need(wanted=True, found=False)
+        now = self._clock()
         if self._overwrites.wait_s(name, need, now=now):
             return None
         try:

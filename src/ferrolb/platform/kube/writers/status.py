@@ -257,7 +257,8 @@ def _conditions(obj: ServiceObject, ours: AddressCondition | None) -> list[Json]
         if condition.type != ADDRESS_ASSIGNED
     ]
     if ours is not None:
-        status, before = str(ours.is_assigned), obj.condition
+        status = str(ours.is_assigned)
+        before = obj.condition
         since = before.lastTransitionTime if before and before.status == status else None
         entries.append(
             {

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import signal
 import sys
+from typing import Final
 
 import click
 
 from ferrolb.cli.extras import require_devserver
 from ferrolb.cli.lab_options import api_option, find_kube_proxy, keep_connections_option
+
+_EXIT_INTERRUPTED: Final = 130
 
 
 @click.command(
@@ -63,7 +66,7 @@ def command(*, keep: bool, short: bool, mode: str, api: str, keep_connections: b
     except DemoError as error:
         raise click.ClickException(str(error)) from error
     except KeyboardInterrupt:
-        sys.exit(130)
+        sys.exit(_EXIT_INTERRUPTED)
 
 
 def _say(text: str) -> None:

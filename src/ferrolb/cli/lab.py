@@ -42,6 +42,9 @@ _output_option = click.option(
     "-o", "--output", type=OUTPUT, default="text", help="text, json or yaml."
 )
 
+_EXIT_INTERRUPTED: Final = 130
+_EXIT_SIGNAL_BASE: Final = 128
+
 
 @click.group(
     "lab",
@@ -230,7 +233,7 @@ def up(ctx: click.Context, /, **_params: object) -> None:
             if not flags.detach:
                 _stay(lab)
     except KeyboardInterrupt:
-        sys.exit(130)
+        sys.exit(_EXIT_INTERRUPTED)
 
 
 @command.command()
@@ -300,7 +303,7 @@ def exec_(name: str, output: str, host: str, words: tuple[str, ...]) -> None:
             os.execvp(argv[0], argv)  # noqa: S606 - the user's own command, on the user's terminal
         done = lab.exec(host, words, timeout_s=600)
     print_object(to_json(done), output)
-    sys.exit(done.returncode if done.returncode >= 0 else 128 - done.returncode)
+    sys.exit(done.returncode if done.returncode >= 0 else _EXIT_SIGNAL_BASE - done.returncode)
 
 
 @command.command(

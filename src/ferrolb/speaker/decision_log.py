@@ -61,6 +61,7 @@ _GONE: Final = frozenset(
         WithholdReason.INVALID_IP,
     }
 )
+_MAX_CAUSE_CHARS: Final = 300
 
 
 class DecisionLogger:
@@ -120,7 +121,7 @@ class DecisionLogger:
 
     def on_session(self, peer: str, state: str, cause: str) -> None:
         """Record the state of a BGP session."""
-        self._log.add("session", peer, state=state, text=cause[:300])
+        self._log.add("session", peer, state=state, text=cause[:_MAX_CAUSE_CHARS])
 
     def on_layer2(
         self,

@@ -22,6 +22,8 @@ MAX_REPEAT: Final = 1000
 
 Test = Callable[[str], bool]
 
+_MAX_CODE_POINT: Final = 0x10FFFF
+
 
 class ExpressionError(ValueError):
     """The expression is invalid in RE2 too; the text says why."""
@@ -238,7 +240,7 @@ class _Parser:
         begin = self._at
         if (found := self._match(_CODE)) is not None:
             code = int(found[3], 8) if found[3] else int(found[1] or found[2], 16)
-            if code > 0x10FFFF:
+            if code > _MAX_CODE_POINT:
                 raise ExpressionError(f"invalid escape sequence: {found[0]}")
             return chr(code)
         self._at += 1

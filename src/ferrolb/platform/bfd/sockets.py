@@ -27,6 +27,9 @@ _CS6: Final = 0xC0
 _IP_RECVTTL: Final = 12
 _SO_TIMESTAMPNS: Final = 35
 _ETH_P_IP: Final = 0x0800
+_UDP_DESTINATION_PORT_AT: Final = 2
+_UDP_HEADER_BYTES: Final = 8
+_MAX_ROUTE_BYTES: Final = 8192
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,7 +72,7 @@ def find_route(path: BfdPath) -> Route:
     kind = socket.SOCK_RAW | socket.SOCK_NONBLOCK
     with socket.socket(socket.AF_NETLINK, kind, socket.NETLINK_ROUTE) as kernel:
         kernel.send(encode_route_request(peer, source=local, index=index))
-        found = decode_route(kernel.recv(8192))
+        found = decode_route(kernel.recv(_MAX_ROUTE_BYTES))
     if found is None:
         raise OSError(errno.ENETUNREACH, "no route")
     return Route(
@@ -137,9 +140,9 @@ def open_echo_listener(route: Route, discriminator: int) -> socket.socket:
     lines: list[bpf.Line] = []
     for op, offset, value in (
         (bpf.Op.LOAD_BYTE, protocol, socket.IPPROTO_UDP),
-        (bpf.Op.LOAD_HALF, udp + 2, ECHO_PORT),
+        (bpf.Op.LOAD_HALF, udp + _UDP_DESTINATION_PORT_AT, ECHO_PORT),
         (bpf.Op.LOAD_BYTE, ttl, TTL - 1),
-        (bpf.Op.LOAD_WORD, udp + 8, discriminator),
+        (bpf.Op.LOAD_WORD, udp + _UDP_HEADER_BYTES, discriminator),
     ):
         lines += [bpf.Load(op, offset), bpf.JumpIf(value, other="refuse")]
     program = bpf.assemble([*lines, bpf.Return(1), bpf.Label("refuse"), bpf.Return(0)])

@@ -38,6 +38,7 @@ Without it, a slow peer could have to read 4 MB of stale updates before it got a
 
 _TCP_MD5SIG: Final = 14
 _IP_MINTTL: Final = 21
+_IP_BIND_ADDRESS_NO_PORT: Final = 24
 _IPV6_MINHOPCOUNT: Final = 73
 _INTERNETWORK_CONTROL: Final = 0xC0
 """Traffic class CS6, by which routers keep BGP alive on full links."""
@@ -176,7 +177,7 @@ def _bind(tcp: socket.socket, endpoint: BgpEndpoint) -> None:
     if endpoint.source_address is None:
         return
     with suppress(OSError):  # older kernels: ports are chosen early then, and may run out
-        tcp.setsockopt(socket.IPPROTO_IP, 24, 1)  # IP_BIND_ADDRESS_NO_PORT
+        tcp.setsockopt(socket.IPPROTO_IP, _IP_BIND_ADDRESS_NO_PORT, 1)
     try:
         tcp.bind((str(endpoint.source_address), 0))
     except OSError as error:

@@ -24,12 +24,20 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress
 
 # from linux/netfilter/nfnetlink_conntrack.h
-_GET: Final = 1 << 8 | 1
-_DELETE: Final = 1 << 8 | 2
-_ORIGINAL, _ID, _ZONE = 1, 12, 18  # CTA_TUPLE_ORIG, CTA_ID, CTA_ZONE
-_ORIGINAL_ADDRESSES: Final = (_ORIGINAL, 1)  # CTA_TUPLE_IP
+_NFNL_SUBSYS_CTNETLINK: Final = 1
+_IPCTNL_MSG_CT_GET: Final = 1
+_IPCTNL_MSG_CT_DELETE: Final = 2
+_GET: Final = _NFNL_SUBSYS_CTNETLINK << 8 | _IPCTNL_MSG_CT_GET
+_DELETE: Final = _NFNL_SUBSYS_CTNETLINK << 8 | _IPCTNL_MSG_CT_DELETE
+_CTA_TUPLE_ORIG: Final = 1
+_CTA_ID: Final = 12
+_CTA_ZONE: Final = 18
+_ORIGINAL_ADDRESSES: Final = (_CTA_TUPLE_ORIG, 1)  # CTA_TUPLE_IP
 _TCP_STATE: Final = (4, 1, 1)  # CTA_PROTOINFO, CTA_PROTOINFO_TCP, CTA_PROTOINFO_TCP_STATE
-_V4_SOURCE, _V4_DESTINATION, _V6_SOURCE, _V6_DESTINATION = 1, 2, 3, 4
+_CTA_IP_V4_SRC: Final = 1
+_CTA_IP_V4_DST: Final = 2
+_CTA_IP_V6_SRC: Final = 3
+_CTA_IP_V6_DST: Final = 4
 
 _OPEN: Final = frozenset({b"\x02", b"\x03", b"\x04", b"\x05"})
 """SYN_RECV, ESTABLISHED, FIN_WAIT and CLOSE_WAIT: data may still flow in one direction."""
@@ -62,8 +70,8 @@ async def count_connections(
             deletions = []
             for entry in filter(None, entries):
                 ends = dict(decode_attributes(find_attribute(entry, _ORIGINAL_ADDRESSES), 0))
-                ip = wanted.get(ends.get(_V4_DESTINATION) or ends.get(_V6_DESTINATION, b""))
-                if ip is None or (ends.get(_V4_SOURCE) or ends.get(_V6_SOURCE)) in local:
+                ip = wanted.get(ends.get(_CTA_IP_V4_DST) or ends.get(_CTA_IP_V6_DST, b""))
+                if ip is None or (ends.get(_CTA_IP_V4_SRC) or ends.get(_CTA_IP_V6_SRC)) in local:
                     continue
                 state = find_attribute(entry, _TCP_STATE)
                 if state in _OPEN:
@@ -87,6 +95,6 @@ def _deletion(entry: bytes, ip: IPAddress) -> bytes:
     return request(
         _DELETE,
         socket.AF_INET if ip.version == 4 else socket.AF_INET6,
-        nested(_ORIGINAL, fields[_ORIGINAL]),
-        *(attribute(kind, fields[kind]) for kind in (_ID, _ZONE) if kind in fields),
+        nested(_CTA_TUPLE_ORIG, fields[_CTA_TUPLE_ORIG]),
+        *(attribute(kind, fields[kind]) for kind in (_CTA_ID, _CTA_ZONE) if kind in fields),
     )

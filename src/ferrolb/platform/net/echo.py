@@ -30,6 +30,8 @@ _MAX_REPLIES: Final = 256
 """The most ICMP echo replies that one call reads from a socket."""
 
 _MAX_CONFIRMED: Final = 1024
+_RECEIVE_BYTES: Final = 64
+_ICMP_HEADER_BYTES: Final = 8
 
 
 class Echoes:
@@ -69,7 +71,7 @@ class Echoes:
         for version, sock in self.sockets.items():
             with suppress(OSError):
                 for _ in range(_MAX_REPLIES):
-                    packed = sock.recv(64)[_ICMP_AT[version] + 8 :]
+                    packed = sock.recv(_RECEIVE_BYTES)[_ICMP_AT[version] + _ICMP_HEADER_BYTES :]
                     if len(packed) in (4, 16):
                         found.append(packed)
         if len(self._confirmed) > _MAX_CONFIRMED:

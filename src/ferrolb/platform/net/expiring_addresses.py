@@ -34,7 +34,8 @@ _IFA_CACHEINFO: Final = 6
 _IFA_FLAGS: Final = 8
 _IFA_F_NODAD_NOPREFIXROUTE: Final = 0x202
 _HEADER: Final = struct.Struct("=IHH8xBBxxI")  # nlmsghdr and ifaddrmsg
-_SOL_NETLINK, _NETLINK_GET_STRICT_CHK = 270, 12
+_SOL_NETLINK: Final = 270
+_NETLINK_GET_STRICT_CHK: Final = 12
 
 
 def add_address(index: int, ip: IPAddress, *, lifetime_s: int) -> None:

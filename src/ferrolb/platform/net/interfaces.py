@@ -34,6 +34,8 @@ if TYPE_CHECKING:
 
     from ferrolb.model import IPAddress, IPNetwork, MacAddress
 
+_ETH_ALEN: Final = 6
+
 
 class NamePattern(Protocol):
     """A pattern that matches the names of excluded interfaces, such as an `re.Pattern`."""
@@ -160,7 +162,7 @@ class InterfaceTable:
             mac=message.mac,
             is_up=bool(message.flags & IFF_UP),
             has_carrier=bool(message.flags & IFF_RUNNING),
-            is_ethernet=message.device_type == ARPHRD_ETHER and len(message.mac) == 6,
+            is_ethernet=message.device_type == ARPHRD_ETHER and len(message.mac) == _ETH_ALEN,
             is_noarp=bool(message.flags & IFF_NOARP),
             is_broadcast=bool(message.flags & IFF_BROADCAST),
             is_loopback=bool(message.flags & IFF_LOOPBACK),

@@ -23,6 +23,8 @@ _NETLINK_CAP_ACK: Final = 10
 _NLA_F_NESTED: Final = 0x8000
 _HEADER: Final = struct.Struct("=IHHII")  # nlmsghdr: length, type, flags, sequence, port
 _GENERAL: Final = struct.Struct("!BxH")  # nfgenmsg: family, version, resource
+_NLA_HDRLEN: Final = 4
+_NLA_ALIGNTO: Final = 4
 
 
 def open_netfilter() -> socket.socket:
@@ -39,7 +41,11 @@ def attribute(kind: int, value: bytes | int | str) -> bytes:
         value = value.to_bytes(4)
     elif isinstance(value, str):
         value = value.encode() + b"\0"
-    return struct.pack("=HH", 4 + len(value), kind) + value + bytes(-len(value) % 4)
+    return (
+        struct.pack("=HH", _NLA_HDRLEN + len(value), kind)
+        + value
+        + bytes(-len(value) % _NLA_ALIGNTO)
+    )
 
 
 def nested(kind: int, *attributes: bytes) -> bytes:

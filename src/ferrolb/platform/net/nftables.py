@@ -1,7 +1,6 @@
 """Encodes nftables rules, and loads them into the kernel over netlink.
 
-It has only what the speaker's rules need. The numeric constants come from
-linux/netfilter/nf_tables.h.
+It has only what the speaker's rules need.
 """
 
 from __future__ import annotations
@@ -12,6 +11,7 @@ from contextlib import suppress
 from enum import IntEnum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ferrolb.platform.net import nftables_constants as nf
 from ferrolb.platform.net.nfnetlink import (
     MAX_DATAGRAM_BYTES,
     answers,
@@ -26,16 +26,11 @@ from ferrolb.platform.netlink import NLM_F_ACK, NLM_F_DUMP, decode_attributes
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-_SUBSYSTEM: Final = 10
-_BATCH_BEGIN, _BATCH_END = 16, 17
-_NEW_TABLE, _NEW_CHAIN, _NEW_RULE, _GET_RULE, _DELETE_RULE = 0, 3, 6, 7, 8
-_NEW_SET, _NEW_ELEMENTS, _DELETE_ELEMENTS = 9, 12, 14
-_DELETE_TABLE, _GET_SET, _DELETE_SET, _GET_ELEMENTS, _GET_GENERATION = 2, 10, 11, 13, 16
-_CT_STATE, _CT_DIRECTION, _CT_STATUS, _CT_MARK, _CT_ZONE = 0, 1, 2, 3, 17
-_CT_DESTINATIONS: Final[dict[int, int]] = {socket.AF_INET: 20, socket.AF_INET6: 22}
-_CREATE, _APPEND = 0x400, 0x800
-_SET_IS_MAP, _SET_HAS_TIMEOUT = 0x8, 0x10
-_DROP, _ACCEPT, _GOTO = 0, 1, 2**32 - 4
+_CT_DESTINATIONS: Final[dict[int, int]] = {
+    socket.AF_INET: nf.NFT_CT_DST_IP,
+    socket.AF_INET6: nf.NFT_CT_DST_IP6,
+}
+_IP_CT_DIR_ORIGINAL: Final = b"\0"
 _SO_SNDBUFFORCE: Final = 32
 
 _ELEMENTS_PER_MESSAGE: Final = 1000
@@ -119,11 +114,15 @@ class Is(IntEnum):
 
 
 def _expression(name: str, *attributes: bytes) -> bytes:
-    return nested(1, attribute(1, name), nested(2, *attributes))
+    return nested(
+        nf.NFTA_LIST_ELEM,
+        attribute(nf.NFTA_EXPR_NAME, name),
+        nested(nf.NFTA_EXPR_DATA, *attributes),
+    )
 
 
 def _value(kind: int, value: bytes) -> bytes:
-    return nested(kind, attribute(1, value))
+    return nested(kind, attribute(nf.NFTA_DATA_VALUE, value))
 
 
 def payload(header: Header, offset: int, size: int, *, register: int = 1) -> bytes:
@@ -131,27 +130,36 @@ def payload(header: Header, offset: int, size: int, *, register: int = 1) -> byt
 
     The default is register 1, which this module's other expressions use unless they say otherwise.
     """
-    fields = (register, header, offset, size)
-    return _expression("payload", *(attribute(kind, value) for kind, value in enumerate(fields, 1)))
+    return _expression(
+        "payload",
+        attribute(nf.NFTA_PAYLOAD_DREG, register),
+        attribute(nf.NFTA_PAYLOAD_BASE, header),
+        attribute(nf.NFTA_PAYLOAD_OFFSET, offset),
+        attribute(nf.NFTA_PAYLOAD_LEN, size),
+    )
 
 
 def meta(key: Meta) -> bytes:
     """Load a property of the packet."""
-    return _expression("meta", attribute(1, 1), attribute(2, key))
+    return _expression(
+        "meta", attribute(nf.NFTA_META_DREG, nf.NFT_REG_1), attribute(nf.NFTA_META_KEY, key)
+    )
 
 
 def conntrack_state() -> bytes:
     """Load the state of the packet's connection: one bit of 32, in the host's byte order."""
-    return _conntrack(_CT_STATE)
+    return _conntrack(nf.NFT_CT_STATE)
 
 
 def conntrack_status() -> bytes:
     """Load the flags of the packet's connection: 32 bits in the host's byte order."""
-    return _conntrack(_CT_STATUS)
+    return _conntrack(nf.NFT_CT_STATUS)
 
 
 def _conntrack(key: int) -> bytes:
-    return _expression("ct", attribute(1, 1), attribute(2, key))
+    return _expression(
+        "ct", attribute(nf.NFTA_CT_DREG, nf.NFT_REG_1), attribute(nf.NFTA_CT_KEY, key)
+    )
 
 
 def destination(family: Family, *, register: int = 1) -> bytes:
@@ -161,8 +169,13 @@ def destination(family: Family, *, register: int = 1) -> bytes:
 
 def original_destination(family: Family) -> bytes:
     """Load the address to which the packet's connection was opened, before any NAT."""
-    key = attribute(2, _CT_DESTINATIONS[family.number])
-    return _expression("ct", attribute(1, 1), key, attribute(3, b"\0"))
+    key = attribute(nf.NFTA_CT_KEY, _CT_DESTINATIONS[family.number])
+    return _expression(
+        "ct",
+        attribute(nf.NFTA_CT_DREG, nf.NFT_REG_1),
+        key,
+        attribute(nf.NFTA_CT_DIRECTION, _IP_CT_DIR_ORIGINAL),
+    )
 
 
 def arrives_on(interface: int) -> bytes:
@@ -189,40 +202,58 @@ def is_icmp(family: Family, kind: int) -> bytes:
 
 def has_direction(*, is_reply: bool) -> bytes:
     """Match the packets of one direction of their connection."""
-    return _conntrack(_CT_DIRECTION) + compare(Is.EQUAL, bytes([is_reply]))
+    return _conntrack(nf.NFT_CT_DIRECTION) + compare(Is.EQUAL, bytes([is_reply]))
 
 
 def has_connection_mark(mark: int, bits: int, operator: Is = Is.EQUAL) -> bytes:
     """Match by these bits of the connection's mark."""
-    return _conntrack(_CT_MARK) + mask(_word(bits)) + compare(operator, _word(mark))
+    return _conntrack(nf.NFT_CT_MARK) + mask(_word(bits)) + compare(operator, _word(mark))
 
 
 def set_connection_mark(mark: int, bits: int) -> bytes:
     """Set these bits of the connection's mark, and keep the others."""
-    store = _expression("ct", attribute(2, _CT_MARK), attribute(4, 1))
-    return _conntrack(_CT_MARK) + mask(_word(~bits), xor=_word(mark)) + store
+    store = _expression(
+        "ct", attribute(nf.NFTA_CT_KEY, nf.NFT_CT_MARK), attribute(nf.NFTA_CT_SREG, nf.NFT_REG_1)
+    )
+    return _conntrack(nf.NFT_CT_MARK) + mask(_word(~bits), xor=_word(mark)) + store
 
 
 def set_packet_mark(mark: int, bits: int) -> bytes:
     """Set these bits of the packet's mark, and keep the others."""
-    store = _expression("meta", attribute(2, Meta.MARK), attribute(3, 1))
+    store = _expression(
+        "meta", attribute(nf.NFTA_META_KEY, Meta.MARK), attribute(nf.NFTA_META_SREG, nf.NFT_REG_1)
+    )
     return meta(Meta.MARK) + mask(_word(~bits), xor=_word(mark)) + store
 
 
 def set_original_zone(zone: int) -> bytes:
     """Track the packet in a conntrack zone, and its replies in the default one."""
-    store = _expression("ct", attribute(2, _CT_ZONE), attribute(3, b"\0"), attribute(4, 1))
+    store = _expression(
+        "ct",
+        attribute(nf.NFTA_CT_KEY, nf.NFT_CT_ZONE),
+        attribute(nf.NFTA_CT_DIRECTION, _IP_CT_DIR_ORIGINAL),
+        attribute(nf.NFTA_CT_SREG, nf.NFT_REG_1),
+    )
     return _constant(struct.pack("=H", zone)) + store
 
 
 def translate_destination(family: Family, address: bytes) -> bytes:
     """Apply DNAT to the packet's connection."""
-    dnat = _expression("nat", attribute(1, 1), attribute(2, family.number), attribute(3, 1))
+    dnat = _expression(
+        "nat",
+        attribute(nf.NFTA_NAT_TYPE, nf.NFT_NAT_DNAT),
+        attribute(nf.NFTA_NAT_FAMILY, family.number),
+        attribute(nf.NFTA_NAT_REG_ADDR_MIN, nf.NFT_REG_1),
+    )
     return _constant(address) + dnat
 
 
 def _constant(value: bytes) -> bytes:
-    return _expression("immediate", attribute(1, 1), _value(2, value))
+    return _expression(
+        "immediate",
+        attribute(nf.NFTA_IMMEDIATE_DREG, nf.NFT_REG_1),
+        _value(nf.NFTA_IMMEDIATE_DATA, value),
+    )
 
 
 def _word(number: int) -> bytes:
@@ -231,23 +262,39 @@ def _word(number: int) -> bytes:
 
 def counter(packets: int) -> bytes:
     """Return an expression that counts packets, with `packets` as its initial count."""
-    return _expression("counter", attribute(2, packets.to_bytes(8)))
+    return _expression("counter", attribute(nf.NFTA_COUNTER_PACKETS, packets.to_bytes(8)))
 
 
 def mask(bits: bytes, *, xor: bytes = b"") -> bytes:
     """Return an expression that ANDs register 1 with `bits`, and then XORs it."""
-    registers = attribute(1, 1) + attribute(2, 1) + attribute(3, len(bits))
-    return _expression("bitwise", registers, _value(4, bits), _value(5, xor or bytes(len(bits))))
+    registers = (
+        attribute(nf.NFTA_BITWISE_SREG, nf.NFT_REG_1)
+        + attribute(nf.NFTA_BITWISE_DREG, nf.NFT_REG_1)
+        + attribute(nf.NFTA_BITWISE_LEN, len(bits))
+    )
+    return _expression(
+        "bitwise",
+        registers,
+        _value(nf.NFTA_BITWISE_MASK, bits),
+        _value(nf.NFTA_BITWISE_XOR, xor or bytes(len(bits))),
+    )
 
 
 def compare(operator: Is, value: bytes) -> bytes:
     """Return an expression that matches if register 1 compares to `value` as `operator` says."""
-    return _expression("cmp", attribute(1, 1), attribute(2, operator), _value(3, value))
+    return _expression(
+        "cmp",
+        attribute(nf.NFTA_CMP_SREG, nf.NFT_REG_1),
+        attribute(nf.NFTA_CMP_OP, operator),
+        _value(nf.NFTA_CMP_DATA, value),
+    )
 
 
 def member(name: str) -> bytes:
     """Return an expression that matches if the value in register 1 is in the set `name`."""
-    return _expression("lookup", attribute(1, name), attribute(2, 1))
+    return _expression(
+        "lookup", attribute(nf.NFTA_LOOKUP_SET, name), attribute(nf.NFTA_LOOKUP_SREG, nf.NFT_REG_1)
+    )
 
 
 def mapped(name: str, *, register: int) -> bytes:
@@ -255,43 +302,61 @@ def mapped(name: str, *, register: int) -> bytes:
 
     If the map has no such entry, the rule does not match.
     """
-    return _expression("lookup", attribute(1, name), attribute(2, register), attribute(3, register))
+    return _expression(
+        "lookup",
+        attribute(nf.NFTA_LOOKUP_SET, name),
+        attribute(nf.NFTA_LOOKUP_SREG, register),
+        attribute(nf.NFTA_LOOKUP_DREG, register),
+    )
 
 
 def duplicate() -> bytes:
     """Send a copy to the neighbour in register 1, through the interface in register 2."""
-    return _expression("dup", attribute(1, 1), attribute(2, 2))
+    return _expression(
+        "dup",
+        attribute(nf.NFTA_DUP_SREG_ADDR, nf.NFT_REG_1),
+        attribute(nf.NFTA_DUP_SREG_DEV, nf.NFT_REG_2),
+    )
 
 
 def tee(neighbour: bytes, interface: str) -> bytes:
     """Send a copy to a neighbour, by the target TEE of iptables (`xt_tee_tginfo`)."""
     settings = struct.pack("16s16s8x", neighbour, interface.encode(errors="surrogateescape"))
-    return _expression("target", attribute(1, "TEE"), attribute(2, 1), attribute(3, settings))
+    return _expression(
+        "target",
+        attribute(nf.NFTA_TARGET_NAME, "TEE"),
+        attribute(nf.NFTA_TARGET_REV, 1),
+        attribute(nf.NFTA_TARGET_INFO, settings),
+    )
 
 
 def reset() -> bytes:
     """Drop the packet, and answer it with a TCP reset."""
-    return _expression("reject", attribute(1, 1))
+    return _expression("reject", attribute(nf.NFTA_REJECT_TYPE, nf.NFT_REJECT_TCP_RST))
 
 
 def _verdict(code: int, *chain: bytes) -> bytes:
-    verdict = nested(2, attribute(1, code), *chain)
-    return _expression("immediate", attribute(1, 0), nested(2, verdict))
+    verdict = nested(nf.NFTA_DATA_VERDICT, attribute(nf.NFTA_VERDICT_CODE, code), *chain)
+    return _expression(
+        "immediate",
+        attribute(nf.NFTA_IMMEDIATE_DREG, nf.NFT_REG_VERDICT),
+        nested(nf.NFTA_IMMEDIATE_DATA, verdict),
+    )
 
 
 def drop() -> bytes:
     """Drop the packet."""
-    return _verdict(_DROP)
+    return _verdict(nf.NF_DROP)
 
 
 def accept() -> bytes:
     """Return the nftables verdict `accept`; other tables still process the packet."""
-    return _verdict(_ACCEPT)
+    return _verdict(nf.NF_ACCEPT)
 
 
 def goto(chain: str) -> bytes:
     """Continue in another chain, and do not return."""
-    return _verdict(_GOTO, attribute(2, chain))
+    return _verdict(nf.NFT_GOTO, attribute(nf.NFTA_VERDICT_CHAIN, chain))
 
 
 def read_rules(family: int, table: str) -> list[bytes]:
@@ -301,31 +366,43 @@ def read_rules(family: int, table: str) -> list[bytes]:
         OSError: the kernel refuses.
         NetlinkError: its answer is malformed.
     """
-    return _read(_GET_RULE, family, attribute(1, table))
+    return _read(nf.NFT_MSG_GETRULE, family, attribute(nf.NFTA_RULE_TABLE, table))
 
 
 def read_set_names(family: int, table: str) -> set[str]:
     """Return a table's named sets and maps; otherwise like `read_rules`."""
-    names = (find_attribute(one, (2,)) for one in _read(_GET_SET, family, attribute(1, table)))
+    names = (
+        find_attribute(one, (nf.NFTA_SET_NAME,))
+        for one in _read(nf.NFT_MSG_GETSET, family, attribute(nf.NFTA_SET_TABLE, table))
+    )
     return {name[:-1].decode() for name in names if name.isascii() and not name.startswith(b"__")}
 
 
 def count_elements(family: int, table: str, name: str) -> int:
     """Return the size of a set or map; otherwise like `read_rules`."""
-    parts = _read(_GET_ELEMENTS, family, attribute(1, table), attribute(2, name))
-    return sum(1 for part in parts for _ in decode_attributes(find_attribute(part, (3,)), 0))
+    parts = _read(
+        nf.NFT_MSG_GETSETELEM,
+        family,
+        attribute(nf.NFTA_SET_ELEM_LIST_TABLE, table),
+        attribute(nf.NFTA_SET_ELEM_LIST_SET, name),
+    )
+    return sum(
+        1
+        for part in parts
+        for _ in decode_attributes(find_attribute(part, (nf.NFTA_SET_ELEM_LIST_ELEMENTS,)), 0)
+    )
 
 
 def read_generation() -> int:
     """Return a number that changes with every transaction on any table."""
-    answer = b"".join(_read(_GET_GENERATION, 0, flags=NLM_F_ACK))
-    return int.from_bytes(find_attribute(answer, (1,)))
+    answer = b"".join(_read(nf.NFT_MSG_GETGEN, 0, flags=NLM_F_ACK))
+    return int.from_bytes(find_attribute(answer, (nf.NFTA_GEN_ID,)))
 
 
 def _read(kind: int, family: int, *attributes: bytes, flags: int = NLM_F_DUMP) -> list[bytes]:
     found: list[bytes | None] = []
     with open_netfilter() as sock, suppress(FileNotFoundError):
-        sock.send(request(_SUBSYSTEM << 8 | kind, family, *attributes, flags=flags))
+        sock.send(request(nf.NFNL_SUBSYS_NFTABLES << 8 | kind, family, *attributes, flags=flags))
         while None not in found:
             found += answers(sock.recv(MAX_DATAGRAM_BYTES))
     return [*filter(None, found)]
@@ -333,12 +410,29 @@ def _read(kind: int, family: int, *attributes: bytes, flags: int = NLM_F_DUMP) -
 
 def is_counter(rule: bytes) -> bool:
     """Return whether a rule begins with a `counter`."""
-    return find_attribute(rule, (4, 1, 1)) == b"counter\0"
+    return (
+        find_attribute(rule, (nf.NFTA_RULE_EXPRESSIONS, nf.NFTA_LIST_ELEM, nf.NFTA_EXPR_NAME))
+        == b"counter\0"
+    )
 
 
 def counted(rule: bytes) -> int:
     """Return the packet count of a rule that begins with a `counter`; 0 for other rules."""
-    return int.from_bytes(find_attribute(rule, (4, 1, 2, 2))) if is_counter(rule) else 0
+    return (
+        int.from_bytes(
+            find_attribute(
+                rule,
+                (
+                    nf.NFTA_RULE_EXPRESSIONS,
+                    nf.NFTA_LIST_ELEM,
+                    nf.NFTA_EXPR_DATA,
+                    nf.NFTA_COUNTER_PACKETS,
+                ),
+            )
+        )
+        if is_counter(rule)
+        else 0
+    )
 
 
 class Transaction:
@@ -349,36 +443,45 @@ class Transaction:
 
     def __init__(self, family: int, table: str) -> None:
         self._family = family
-        self._table = attribute(1, table)
+        self._table = attribute(nf.NFTA_TABLE_NAME, table)  # the same number in every message
         self._messages: list[bytes] = []
         self.rules = 0
         """How many rules the table will have after the commit."""
         self.set_sizes: dict[str, int] = {}
-        self._add(_NEW_TABLE)
-        self._add(_DELETE_RULE, flags=0)
+        self._add(nf.NFT_MSG_NEWTABLE)
+        self._add(nf.NFT_MSG_DELRULE, flags=0)
 
-    def _add(self, kind: int, *attributes: bytes, flags: int = _CREATE) -> None:
-        kind |= _SUBSYSTEM << 8
+    def _add(self, kind: int, *attributes: bytes, flags: int = nf.NLM_F_CREATE) -> None:
+        kind |= nf.NFNL_SUBSYS_NFTABLES << 8
         self._messages.append(request(kind, self._family, self._table, *attributes, flags=flags))
 
     def delete_table(self) -> None:
         """Delete the table with all that it has."""
-        self._add(_DELETE_TABLE, flags=0)
+        self._add(nf.NFT_MSG_DELTABLE, flags=0)
 
     def delete_set(self, name: str) -> None:
         """Delete a set or map that no new rule uses."""
-        self._add(_DELETE_SET, attribute(2, name), flags=0)
+        self._add(nf.NFT_MSG_DELSET, attribute(nf.NFTA_SET_NAME, name), flags=0)
 
     def chain(self, name: str, rules: Iterable[bytes], *, base: Base | None = None) -> None:
         """Add a chain with these rules to the transaction."""
         hook = b""
         if base is not None:
-            hook = nested(4, attribute(1, base.hook), attribute(2, base.priority % 2**32))
-            hook += attribute(7, base.type)
-        self._add(_NEW_CHAIN, attribute(3, name), hook)
+            hook = nested(
+                nf.NFTA_CHAIN_HOOK,
+                attribute(nf.NFTA_HOOK_HOOKNUM, base.hook),
+                attribute(nf.NFTA_HOOK_PRIORITY, base.priority % 2**32),
+            )
+            hook += attribute(nf.NFTA_CHAIN_TYPE, base.type)
+        self._add(nf.NFT_MSG_NEWCHAIN, attribute(nf.NFTA_CHAIN_NAME, name), hook)
         for rule in rules:
             self.rules += 1
-            self._add(_NEW_RULE, attribute(2, name), nested(4, rule), flags=_CREATE | _APPEND)
+            self._add(
+                nf.NFT_MSG_NEWRULE,
+                attribute(nf.NFTA_RULE_CHAIN, name),
+                nested(nf.NFTA_RULE_EXPRESSIONS, rule),
+                flags=nf.NLM_F_CREATE | nf.NLM_F_APPEND,
+            )
 
     def set(
         self,
@@ -395,28 +498,47 @@ class Transaction:
         values of `elements` must be empty.
         """
         self.set_sizes[name] = len(elements)
-        named = attribute(2, name)
-        byte_orders = struct.pack("=BBI", 0, 4, key.byte_order)
-        fields = [attribute(4, key.number), attribute(5, key.size)]
+        named = attribute(nf.NFTA_SET_NAME, name)  # equals NFTA_SET_ELEM_LIST_SET
+        byte_orders = struct.pack("=BBI", nf.NFTNL_UDATA_SET_KEYBYTEORDER, 4, key.byte_order)
+        fields = [
+            attribute(nf.NFTA_SET_KEY_TYPE, key.number),
+            attribute(nf.NFTA_SET_KEY_LEN, key.size),
+        ]
         if value is not None:
-            byte_orders += struct.pack("=BBI", 1, 4, value.byte_order)
-            fields += [attribute(6, value.number), attribute(7, value.size)]
+            byte_orders += struct.pack(
+                "=BBI", nf.NFTNL_UDATA_SET_DATABYTEORDER, 4, value.byte_order
+            )
+            fields += [
+                attribute(nf.NFTA_SET_DATA_TYPE, value.number),
+                attribute(nf.NFTA_SET_DATA_LEN, value.size),
+            ]
         self._add(
-            _NEW_SET,
+            nf.NFT_MSG_NEWSET,
             named,
-            attribute(3, (timeout_s and _SET_HAS_TIMEOUT) | (0 if value is None else _SET_IS_MAP)),
+            attribute(
+                nf.NFTA_SET_FLAGS,
+                (timeout_s and nf.NFT_SET_TIMEOUT) | (0 if value is None else nf.NFT_SET_MAP),
+            ),
             *fields,
-            attribute(10, len(self._messages)),  # an id that is unique in the transaction
-            attribute(11, (timeout_s * 1000).to_bytes(8)) if timeout_s else b"",
-            attribute(13, byte_orders),
+            attribute(nf.NFTA_SET_ID, len(self._messages)),  # unique in the transaction
+            attribute(nf.NFTA_SET_TIMEOUT, (timeout_s * 1000).to_bytes(8)) if timeout_s else b"",
+            attribute(nf.NFTA_SET_USERDATA, byte_orders),
         )
-        self._add(_DELETE_ELEMENTS, named, flags=0)
+        self._add(nf.NFT_MSG_DELSETELEM, named, flags=0)
         encoded = [
-            nested(1, _value(1, element), data and _value(2, data))
+            nested(
+                nf.NFTA_LIST_ELEM,
+                _value(nf.NFTA_SET_ELEM_KEY, element),
+                data and _value(nf.NFTA_SET_ELEM_DATA, data),
+            )
             for element, data in elements.items()
         ]
         for at in range(0, len(encoded), _ELEMENTS_PER_MESSAGE):
-            self._add(_NEW_ELEMENTS, named, nested(3, *encoded[at : at + _ELEMENTS_PER_MESSAGE]))
+            self._add(
+                nf.NFT_MSG_NEWSETELEM,
+                named,
+                nested(nf.NFTA_SET_ELEM_LIST_ELEMENTS, *encoded[at : at + _ELEMENTS_PER_MESSAGE]),
+            )
 
     def commit(self) -> None:
         """Apply all or nothing. This blocks while the kernel loads modules or waits for its lock.
@@ -424,7 +546,10 @@ class Transaction:
         Raises:
             OSError: the kernel refuses.
         """
-        begin, end = (request(kind, 0, resource=_SUBSYSTEM) for kind in (_BATCH_BEGIN, _BATCH_END))
+        begin, end = (
+            request(kind, 0, resource=nf.NFNL_SUBSYS_NFTABLES)
+            for kind in (nf.NFNL_MSG_BATCH_BEGIN, nf.NFNL_MSG_BATCH_END)
+        )
         batch = b"".join([begin, *self._messages, end])
         with open_netfilter() as sock:
             try:

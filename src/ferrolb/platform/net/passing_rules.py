@@ -31,9 +31,15 @@ _PRIORITY: Final = -140
 
 _TCP_LOOSE: Final = Path("/proc/sys/net/netfilter/nf_conntrack_tcp_loose")
 
-_FIN, _SYN, _RST = 0x01, 0x02, 0x04
-_INVALID, _NEW = 0x1, 0x8
-_DESTINATION_NAT: Final = 0x20
+_FIN: Final = 0x01
+_SYN: Final = 0x02
+_RST: Final = 0x04
+_CT_STATE_INVALID: Final = 0x1
+_CT_STATE_NEW: Final = 0x8
+_IPS_DST_NAT: Final = 0x20
+_SOURCE_MAC_AT: Final = 6
+_ETH_ALEN: Final = 6
+_TCP_FLAGS_AT: Final = 13
 
 
 class _Means(NamedTuple):
@@ -124,13 +130,13 @@ def _fill(
     is_from_node = (
         nft.meta(Meta.INPUT_TYPE)
         + nft.compare(Is.EQUAL, struct.pack("=H", ARPHRD_ETHER))
-        + nft.payload(Header.LINK, 6, 6)
+        + nft.payload(Header.LINK, _SOURCE_MAC_AT, _ETH_ALEN)
         + nft.member("senders")
     )
     # every node gets a flooded frame, and each would pass it on
     is_flooded = nft.meta(Meta.PACKET_TYPE) + nft.compare(Is.UNEQUAL, bytes([socket.PACKET_HOST]))
     # without a reset, the proxy takes the packet to a Pod, which sends one
-    refusal = nft.reset() if means.has_reset else _state(_NEW) + nft.accept()
+    refusal = nft.reset() if means.has_reset else _state(_CT_STATE_NEW) + nft.accept()
     onward = pass_on("onward", passing.onward, passing.onward_beside)
     table.chain("passed", [*onward, nft.has_protocol(socket.IPPROTO_TCP) + refusal, nft.drop()])
     first = pass_on("first", passing.first, passing.first_beside)
@@ -139,9 +145,7 @@ def _fill(
     is_ours = nft.destination(family) + nft.member("addresses")
     rules = [match + is_ours + nft.goto("unknown") for match in _unknown_packets(family)]
     if not has_seen_traffic:
-        rules.append(
-            nft.conntrack_status() + _match_bit(_DESTINATION_NAT) + is_ours + nft.goto("seen")
-        )
+        rules.append(nft.conntrack_status() + _match_bit(_IPS_DST_NAT) + is_ours + nft.goto("seen"))
     table.chain("prerouting", rules, base=nft.Base("filter", Hook.PREROUTING, _PRIORITY))
 
 
@@ -196,9 +200,9 @@ def _unknown_packets(family: Family) -> list[bytes]:
     is_running = tcp + _tcp_flags(_SYN, Is.EQUAL)
     is_last = tcp + _tcp_flags(_FIN | _RST, Is.UNEQUAL)
     return [
-        _state(_NEW) + is_running,
-        _state(_INVALID) + (is_last if _adopts_connections() else is_running),
-        _state(_INVALID) + nft.is_icmp(family, family.too_big),
+        _state(_CT_STATE_NEW) + is_running,
+        _state(_CT_STATE_INVALID) + (is_last if _adopts_connections() else is_running),
+        _state(_CT_STATE_INVALID) + nft.is_icmp(family, family.too_big),
     ]
 
 
@@ -218,5 +222,5 @@ def _match_bit(bit: int) -> bytes:
 
 
 def _tcp_flags(flags: int, to_zero: Is) -> bytes:
-    loaded = nft.payload(Header.TRANSPORT, 13, 1) + nft.mask(bytes([flags]))
+    loaded = nft.payload(Header.TRANSPORT, _TCP_FLAGS_AT, 1) + nft.mask(bytes([flags]))
     return loaded + nft.compare(to_zero, b"\0")

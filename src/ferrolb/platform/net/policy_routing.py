@@ -30,21 +30,40 @@ MAIN_TABLE: Final = 254
 _MAX_FOREIGN: Final = 64
 """The most tables of other programs that are read, and routes of each: one may hold a full feed."""
 
-_NEW_ROUTE, _DELETE_ROUTE, _GET_ROUTE = 24, 25, 26
-_NEW_RULE, _DELETE_RULE, _GET_RULE = 32, 33, 34
-_CREATE: Final = 0x400
-_DESTINATION, _INTERFACE, _GATEWAY, _TABLE, _ROUTE_MARK = 1, 4, 5, 15, 16
-_PRIORITY, _MARK, _MASK, _RULE_PROTOCOL = 6, 10, 16, 21
-_UNICAST = _TO_TABLE = 1
-_THROW: Final = 9
-_INPUT_NAME, _SUPPRESS_LENGTH = 3, 14
-_SCOPE_LINK, _SCOPE_ANY = 253, 255
-_ON_LINK, _CLONED, _NAME_TABLE = 0x4, 0x200, 0x1000
-_SOL_NETLINK, _NETLINK_GET_STRICT_CHK = 270, 12
+# from linux/netlink.h, linux/rtnetlink.h and linux/fib_rules.h
+_RTM_NEWROUTE: Final = 24
+_RTM_DELROUTE: Final = 25
+_RTM_GETROUTE: Final = 26
+_RTM_NEWRULE: Final = 32
+_RTM_DELRULE: Final = 33
+_RTM_GETRULE: Final = 34
+_NLM_F_CREATE: Final = 0x400
+_RTA_DST: Final = 1
+_RTA_OIF: Final = 4
+_RTA_GATEWAY: Final = 5
+_RTA_TABLE: Final = 15
+_RTA_MARK: Final = 16
+_FRA_IIFNAME: Final = 3
+_FRA_PRIORITY: Final = 6
+_FRA_FWMARK: Final = 10
+_FRA_SUPPRESS_PREFIXLEN: Final = 14
+_FRA_TABLE: Final = 15
+_FRA_FWMASK: Final = 16
+_FRA_PROTOCOL: Final = 21
+_FR_ACT_TO_TBL: Final = 1
+_RTN_UNICAST: Final = 1
+_RTN_THROW: Final = 9
+_RT_SCOPE_LINK: Final = 253
+_RT_SCOPE_NOWHERE: Final = 255
+_RTNH_F_ONLINK: Final = 0x4
+_RTM_F_CLONED: Final = 0x200
+_RTM_F_LOOKUP_TABLE: Final = 0x1000
+_SOL_NETLINK: Final = 270
+_NETLINK_GET_STRICT_CHK: Final = 12
 _BUILT_IN_TABLES: Final = (0, 253, 254, 255)
 _FAMILIES: Final = {4: socket.AF_INET, 6: socket.AF_INET6}
 
-_PROTOCOL: Final = 2
+_RTPROT_KERNEL: Final = 2
 """`proto kernel`: systemd-networkd deletes all other rules and routes that it has not made."""
 
 _HEADER: Final = struct.Struct("=IHH8x")  # nlmsghdr: length, type, flags
@@ -65,18 +84,27 @@ class RoutingRule(NamedTuple):
 
     def add(self) -> None:
         """Add the rule."""
-        _change(_NEW_RULE, _CREATE, self._encode() + attribute(_RULE_PROTOCOL, bytes([_PROTOCOL])))
+        _change(
+            _RTM_NEWRULE,
+            _NLM_F_CREATE,
+            self._encode() + attribute(_FRA_PROTOCOL, bytes([_RTPROT_KERNEL])),
+        )
 
     def delete(self) -> None:
         """Delete the rule."""
-        _change(_DELETE_RULE, 0, self._encode())
+        _change(_RTM_DELRULE, 0, self._encode())
 
     def _encode(self) -> bytes:
-        fields = {_TABLE: self.table, _PRIORITY: self.priority, _MARK: self.mark, _MASK: self.mask}
-        body = _BODY.pack(_FAMILIES[self.version], 0, 0, 0, _TO_TABLE, 0)
+        fields = {
+            _FRA_TABLE: self.table,
+            _FRA_PRIORITY: self.priority,
+            _FRA_FWMARK: self.mark,
+            _FRA_FWMASK: self.mask,
+        }
+        body = _BODY.pack(_FAMILIES[self.version], 0, 0, 0, _FR_ACT_TO_TBL, 0)
         if self.arriving_on:
-            body += attribute(_INPUT_NAME, os.fsencode(self.arriving_on) + b"\0")
-            fields[_SUPPRESS_LENGTH] = 0
+            body += attribute(_FRA_IIFNAME, os.fsencode(self.arriving_on) + b"\0")
+            fields[_FRA_SUPPRESS_PREFIXLEN] = 0
         return body + b"".join(_number(kind, value) for kind, value in fields.items())
 
 
@@ -91,37 +119,39 @@ class TableRoute(NamedTuple):
 
     def add(self) -> None:
         """Add the route. The interface needs no address in the gateway's subnet."""
-        scope, flags = (_SCOPE_LINK, 0) if self.gateway is None else (0, _ON_LINK)
-        kind = _UNICAST if self.interface else _THROW
-        _change(_NEW_ROUTE, _CREATE, self._encode(_PROTOCOL, scope, kind, flags))
+        scope, flags = (_RT_SCOPE_LINK, 0) if self.gateway is None else (0, _RTNH_F_ONLINK)
+        kind = _RTN_UNICAST if self.interface else _RTN_THROW
+        _change(_RTM_NEWROUTE, _NLM_F_CREATE, self._encode(_RTPROT_KERNEL, scope, kind, flags))
 
     def delete(self) -> None:
         """Delete the route."""
-        _change(_DELETE_ROUTE, 0, self._encode(0, _SCOPE_ANY, 0, 0))
+        _change(_RTM_DELROUTE, 0, self._encode(0, _RT_SCOPE_NOWHERE, 0, 0))
 
     def _encode(self, protocol: int, scope: int, kind: int, flags: int) -> bytes:
         to = self.destination
         return (
             _BODY.pack(_FAMILIES[to.version], to.prefixlen, protocol, scope, kind, flags)
-            + _number(_TABLE, self.table)
-            + _number(_INTERFACE, self.interface)
-            + attribute(_DESTINATION, to.network_address.packed)
-            + (b"" if self.gateway is None else attribute(_GATEWAY, self.gateway.packed))
+            + _number(_RTA_TABLE, self.table)
+            + _number(_RTA_OIF, self.interface)
+            + attribute(_RTA_DST, to.network_address.packed)
+            + (b"" if self.gateway is None else attribute(_RTA_GATEWAY, self.gateway.packed))
         )
 
 
 def read_routing_rules(version: int) -> Iterator[RoutingRule]:
     """Yield the rules of an IP version; selectors that `RoutingRule` lacks are left out."""
     try:
-        for *_, found in _dump(_GET_RULE, version):
+        for *_, found in _dump(_RTM_GETRULE, version):
             rule = RoutingRule(
                 version,
-                table=_read(found, _TABLE),
-                priority=_read(found, _PRIORITY),
-                mark=_read(found, _MARK),
-                mask=_read(found, _MASK),
+                table=_read(found, _FRA_TABLE),
+                priority=_read(found, _FRA_PRIORITY),
+                mark=_read(found, _FRA_FWMARK),
+                mask=_read(found, _FRA_FWMASK),
             )
-            name = found.get(_INPUT_NAME, b"") if _read(found, _SUPPRESS_LENGTH) == 0 else b""
+            name = (
+                found.get(_FRA_IIFNAME, b"") if _read(found, _FRA_SUPPRESS_PREFIXLEN) == 0 else b""
+            )
             yield rule._replace(arriving_on=os.fsdecode(name[:-1]))
     except OSError as error:
         if error.errno != errno.EAFNOSUPPORT:  # the kernel was booted without IPv6
@@ -130,25 +160,25 @@ def read_routing_rules(version: int) -> Iterator[RoutingRule]:
 
 def read_routes(version: int, table: int, *, interface: int = 0) -> Iterator[TableRoute]:
     """Yield the routes of a table, or those through one interface; none if it is missing."""
-    wanted = _number(_TABLE, table) + (_number(_INTERFACE, interface) if interface else b"")
+    wanted = _number(_RTA_TABLE, table) + (_number(_RTA_OIF, interface) if interface else b"")
     with suppress(FileNotFoundError):
-        for length, kind, found in _dump(_GET_ROUTE, version, wanted):
-            index = 0 if kind == _THROW else _read(found, _INTERFACE) or interface  # multipath
-            if _read(found, _TABLE) == table and interface in (0, index):
-                start = found.get(_DESTINATION, bytes(4 if version == 4 else 16))
-                gateway = ip_address(found[_GATEWAY]) if _GATEWAY in found else None
+        for length, kind, found in _dump(_RTM_GETROUTE, version, wanted):
+            index = 0 if kind == _RTN_THROW else _read(found, _RTA_OIF) or interface  # multipath
+            if _read(found, _RTA_TABLE) == table and interface in (0, index):
+                start = found.get(_RTA_DST, bytes(4 if version == 4 else 16))
+                gateway = ip_address(found[_RTA_GATEWAY]) if _RTA_GATEWAY in found else None
                 yield TableRoute(table, ip_network((ip_address(start), length)), index, gateway)
 
 
 def look_up_marked(ip: IPAddress, mark: int) -> tuple[int, int]:
     """Return the table and the interface that a packet with this mark would take."""
     request = _BODY.pack(
-        _FAMILIES[ip.version], ip.max_prefixlen, 0, 0, 0, _NAME_TABLE * (ip.version == 4)
+        _FAMILIES[ip.version], ip.max_prefixlen, 0, 0, 0, _RTM_F_LOOKUP_TABLE * (ip.version == 4)
     )
-    request += attribute(_DESTINATION, ip.packed) + _number(_ROUTE_MARK, mark)
-    (answer,) = ask_routing(_GET_ROUTE, NLM_F_ACK, request)
+    request += attribute(_RTA_DST, ip.packed) + _number(_RTA_MARK, mark)
+    (answer,) = ask_routing(_RTM_GETROUTE, NLM_F_ACK, request)
     found = dict(decode_attributes(answer, _BODY.size))
-    return _read(found, _TABLE), _read(found, _INTERFACE)
+    return _read(found, _RTA_TABLE), _read(found, _RTA_OIF)
 
 
 def policy_routed_interfaces(version: int, *, ignored: Container[int]) -> set[int]:
@@ -173,7 +203,7 @@ def _dump(
         kind, NLM_F_DUMP, _BODY.pack(_FAMILIES[version], 0, 0, 0, 0, 0) + wanted
     ):
         family, length, *_, entry_type, flags = _BODY.unpack_from(body)
-        if family == _FAMILIES[version] and not flags & _CLONED:  # not a cached path MTU
+        if family == _FAMILIES[version] and not flags & _RTM_F_CLONED:  # not a cached path MTU
             yield length, entry_type, dict(decode_attributes(body, _BODY.size))
 
 

@@ -21,9 +21,14 @@ SILENT_S: Final = 3.5
 """Seconds without a MAC address until a router counts as silent: the kernel asks for 3 s."""
 
 _ENTRY: Final = struct.Struct("=B3xiHBx")  # ndmsg: family, interface, state, flags
-_ADDRESS, _CREATE = 1, 0x400
-_NONE, _INCOMPLETE, _STALE, _FAILED = 0x0, 0x1, 0x4, 0x20
-_USE, _LEARNED_ELSEWHERE = 0x1, 0x10
+_NDA_DST: Final = 1
+_NLM_F_CREATE: Final = 0x400
+_NUD_NONE: Final = 0x0
+_NUD_INCOMPLETE: Final = 0x1
+_NUD_STALE: Final = 0x4
+_NUD_FAILED: Final = 0x20
+_NTF_USE: Final = 0x1
+_NTF_EXT_LEARNED: Final = 0x10
 
 
 class RouterCheck:
@@ -46,14 +51,14 @@ def _resolve(hop: NextHop) -> bool:
     """Use a router's entry as a packet would, and return whether it has a MAC address."""
     family = socket.AF_INET if hop.version == 4 else socket.AF_INET6
     index = socket.if_nametoindex(hop.interface)
-    address = attribute(_ADDRESS, hop.router.packed)
-    state, flags = _NONE, 0
+    address = attribute(_NDA_DST, hop.router.packed)
+    state, flags = _NUD_NONE, 0
     with suppress(FileNotFoundError):
         request = _ENTRY.pack(family, index, 0, 0) + address
         (answer,) = ask_routing(MessageType.GET_NEIGHBOUR, NLM_F_ACK, request)
         *_, state, flags = _ENTRY.unpack_from(answer)
     # such a use would turn a static entry, or one of EVPN, into an ordinary one
-    if state in (_NONE, _STALE, _FAILED) and not flags & _LEARNED_ELSEWHERE:
-        request = _ENTRY.pack(family, index, 0, _USE) + address
-        list(ask_routing(MessageType.NEW_NEIGHBOUR, NLM_F_ACK | _CREATE, request))
-    return state not in (_NONE, _INCOMPLETE, _FAILED)
+    if state in (_NUD_NONE, _NUD_STALE, _NUD_FAILED) and not flags & _NTF_EXT_LEARNED:
+        request = _ENTRY.pack(family, index, 0, _NTF_USE) + address
+        list(ask_routing(MessageType.NEW_NEIGHBOUR, NLM_F_ACK | _NLM_F_CREATE, request))
+    return state not in (_NUD_NONE, _NUD_INCOMPLETE, _NUD_FAILED)

@@ -19,7 +19,11 @@ if TYPE_CHECKING:
 _ALL_NODES: Final = "ff02::1"
 _ALL_ROUTERS: Final = "ff02::2"
 _ICMP6_FILTER: Final = 1
-_ONLY_ADVERTISEMENTS: Final = struct.pack("=8i", -1, -1, -1, -1, ~(1 << 134 % 32), -1, -1, -1)
+_ND_HOP_LIMIT: Final = 255
+_ND_ROUTER_ADVERT: Final = 134
+_ONLY_ADVERTISEMENTS: Final = struct.pack(
+    "=8i", -1, -1, -1, -1, ~(1 << _ND_ROUTER_ADVERT % 32), -1, -1, -1
+)
 """The ICMP6_FILTER that admits only router advertisements; each set bit blocks one type."""
 
 _HOP_LIMIT: Final = struct.Struct("=i")
@@ -36,7 +40,7 @@ class DiscoverySocket:
         try:
             raw.setsockopt(socket.IPPROTO_ICMPV6, _ICMP6_FILTER, _ONLY_ADVERTISEMENTS)
             raw.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, interface.name.encode())
-            raw.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_HOPS, 255)
+            raw.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_HOPS, _ND_HOP_LIMIT)
             raw.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_LOOP, 0)
             raw.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_RECVHOPLIMIT, 1)
         except OSError:

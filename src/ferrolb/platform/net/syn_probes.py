@@ -17,9 +17,15 @@ if TYPE_CHECKING:
     from ferrolb.decisions.forwarding import Syn
     from ferrolb.model import IPAddress
 
-_ETHER_TYPES: Final = {4: 0x0800, 6: bpf.ETH_P_IPV6}
-_MIN_TTL: Final = {4: (socket.IPPROTO_IP, 21), 6: (socket.IPPROTO_IPV6, 73)}
-"""`IP_MINTTL` and `IPV6_MINHOPCOUNT`. A BPF filter on a TCP socket can need `NET_ADMIN`."""
+_ETH_P_IP: Final = 0x0800
+_IP_MINTTL: Final = 21
+_IPV6_MINHOPCOUNT: Final = 73
+_MAXTTL: Final = 255
+_RECEIVE_BYTES: Final = 64
+
+_ETHER_TYPES: Final = {4: _ETH_P_IP, 6: bpf.ETH_P_IPV6}
+_MIN_TTL: Final = {4: (socket.IPPROTO_IP, _IP_MINTTL), 6: (socket.IPPROTO_IPV6, _IPV6_MINHOPCOUNT)}
+"""Used instead of a BPF filter, which on a TCP socket can need `NET_ADMIN`."""
 
 _MAX_REPLIES: Final = 256
 """The most packets that one call reads from a socket."""
@@ -78,7 +84,7 @@ class SynProbes:
         if (key := (syn.source, self._counts[syn.ip])) not in self._ports:
             family = socket.AF_INET if syn.ip.version == 4 else socket.AF_INET6
             sock = self._ports[key] = socket.socket(family)
-            sock.setsockopt(*_MIN_TTL[syn.ip.version], 255)
+            sock.setsockopt(*_MIN_TTL[syn.ip.version], _MAXTTL)
             sock.bind((str(syn.source), 0))
             sock.listen(0)
         return int(self._ports[key].getsockname()[1])
@@ -91,7 +97,7 @@ class SynProbes:
     def _read(self, version: int) -> None:
         with suppress(OSError):
             for _ in range(_MAX_REPLIES):
-                packet, (*_, sender) = self._sockets[version].recvfrom(64)
+                packet, (*_, sender) = self._sockets[version].recvfrom(_RECEIVE_BYTES)
                 if (attempt := read_acceptance(packet, version)) and attempt in self._sent:
                     number, syn = self._sent.pop(attempt)
                     self._replies[number] = Reply.PASSED if sender == syn.mac else Reply.ELSEWHERE

@@ -26,9 +26,12 @@ if TYPE_CHECKING:
 
 # from linux/sock_diag.h and linux/inet_diag.h
 _NETLINK_SOCK_DIAG: Final = 4
-_LIST, _DESTROY = 20, 21
-_REQ_BYTECODE, _SKV6ONLY = 1, 11
-_LOCAL, _REMOTE = 7, 8  # INET_DIAG_BC_S_COND and INET_DIAG_BC_D_COND
+_SOCK_DIAG_BY_FAMILY: Final = 20
+_SOCK_DESTROY: Final = 21
+_INET_DIAG_REQ_BYTECODE: Final = 1
+_INET_DIAG_SKV6ONLY: Final = 11
+_INET_DIAG_BC_S_COND: Final = 7
+_INET_DIAG_BC_D_COND: Final = 8
 _REQUEST: Final = struct.Struct("=IHH8xBBxxI")  # nlmsghdr, and inet_diag_req_v2 up to its id
 _ID: Final = struct.Struct("!HH16s16s12x")  # inet_diag_sockid
 _ATTRIBUTES_AT: Final = _ID.size + 20
@@ -50,7 +53,9 @@ def listening_addresses(port: int) -> set[IPAddress]:
     for family in _FAMILIES.values():
         for entry in _dump(family, _LISTENING, _ID.pack(port, 0, b"", b"")):
             found.add(ip := ip_address(_connection(family, entry).local))
-            is_ipv6_only = dict(decode_attributes(entry, _ATTRIBUTES_AT)).get(_SKV6ONLY) != b"\0"
+            is_ipv6_only = (
+                dict(decode_attributes(entry, _ATTRIBUTES_AT)).get(_INET_DIAG_SKV6ONLY) != b"\0"
+            )
             if ip.is_unspecified and not is_ipv6_only:
                 found.add(IPv4Address(0))
     return found
@@ -58,7 +63,10 @@ def listening_addresses(port: int) -> set[IPAddress]:
 
 def connections_of(ip: IPAddress) -> list[Connection]:
     """Return up to `MAX_CONNECTIONS` open connections that have this local address."""
-    return [_connection(*found) for found in islice(_sockets(_LOCAL, ip, _OPEN), MAX_CONNECTIONS)]
+    return [
+        _connection(*found)
+        for found in islice(_sockets(_INET_DIAG_BC_S_COND, ip, _OPEN), MAX_CONNECTIONS)
+    ]
 
 
 def reset_connections_of(ip: IPAddress) -> None:
@@ -66,12 +74,12 @@ def reset_connections_of(ip: IPAddress) -> None:
 
     Their programs get ECONNABORTED. The peers get a reset, as long as this node has the address.
     """
-    _destroy(_sockets(_LOCAL, ip, _OPEN | _OPENING))
+    _destroy(_sockets(_INET_DIAG_BC_S_COND, ip, _OPEN | _OPENING))
 
 
 def reset_connections_to(ip: IPAddress) -> None:
     """Abort the connections that this node has made to an address before it had that itself."""
-    sockets = _sockets(_REMOTE, ip, _OPEN | _OPENING)
+    sockets = _sockets(_INET_DIAG_BC_D_COND, ip, _OPEN | _OPENING)
     _destroy(found for found in sockets if _connection(*found).local != ip.packed)
 
 
@@ -96,7 +104,7 @@ def _destroy(sockets: Iterable[tuple[int, bytes]]) -> None:
         for family, entry in [*islice(sockets, MAX_CONNECTIONS)]:
             # The id has the socket's cookie. Without it, the kernel would abort the listener in
             # place of a connection that has just ended.
-            sock.send(_request(_DESTROY, NLM_F_ACK, family, 0, entry[: _ID.size]))
+            sock.send(_request(_SOCK_DESTROY, NLM_F_ACK, family, 0, entry[: _ID.size]))
             try:
                 next(answers(sock.recv(MAX_DATAGRAM_BYTES)))
             except OSError as error:
@@ -111,7 +119,9 @@ def _sockets(end: int, ip: IPAddress, states: int) -> Iterator[tuple[int, bytes]
     """
     size = _CONDITION.size + len(ip.packed)
     condition = (end, size, size + 4, _FAMILIES[ip.version], ip.max_prefixlen, -1)
-    wanted = bytes(_ID.size) + attribute(_REQ_BYTECODE, _CONDITION.pack(*condition) + ip.packed)
+    wanted = bytes(_ID.size) + attribute(
+        _INET_DIAG_REQ_BYTECODE, _CONDITION.pack(*condition) + ip.packed
+    )
     for family in {_FAMILIES[ip.version], socket.AF_INET6}:
         for entry in _dump(family, states, wanted):
             yield family, entry
@@ -120,7 +130,7 @@ def _sockets(end: int, ip: IPAddress, states: int) -> Iterator[tuple[int, bytes]
 def _dump(family: int, states: int, wanted: bytes) -> Iterator[bytes]:
     """Yield each matching socket's `inet_diag_msg`, from its id on."""
     with _open() as sock:
-        sock.send(_request(_LIST, NLM_F_DUMP, family, states, wanted))
+        sock.send(_request(_SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family, states, wanted))
         while True:
             for entry in answers(sock.recv(MAX_DATAGRAM_BYTES)):
                 if entry is None:

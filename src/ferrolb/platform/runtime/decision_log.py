@@ -61,6 +61,9 @@ _MAX_AT_START: Final = 300
 More would slow the start, and a program that restarts again and again gets a new budget each time.
 """
 
+_ENTRY_OVERHEAD_BYTES: Final = 4
+_MAX_SUBJECT_CHARS: Final = 127
+
 
 class DecisionLog:
     """Logs allocation and announcement decisions in batches, within a daily byte budget."""
@@ -169,7 +172,11 @@ class DecisionLog:
             line = open_lines.get(text)
             if line is None or not line.has_room(at):
                 line = _Line(at, fields)
-            size = len(entry) + 4 + (0 if line.size else len(text) + _FRAME_BYTES + len(self._node))
+            size = (
+                len(entry)
+                + _ENTRY_OVERHEAD_BYTES
+                + (0 if line.size else len(text) + _FRAME_BYTES + len(self._node))
+            )
             reserve = self._budget.reserve_for(str(subject), now=now)
             if not self._budget.spend(size, reserve=reserve, now=now):
                 self._omit(subject, at)
@@ -190,7 +197,7 @@ class DecisionLog:
         self._omitted += 1
         self._omitted_until = at
         if len(self._omitted_names) <= _OMITTED_NAMES:
-            self._omitted_names.add(str(subject)[:127])
+            self._omitted_names.add(str(subject)[:_MAX_SUBJECT_CHARS])
 
     def _report_omissions(self) -> None:
         self._omissions_timer.cancel()
@@ -231,7 +238,7 @@ class _Line:
         return self.size < _MAX_PART_BYTES and at - self.at < _SAME_MOMENT_S
 
     def add(self, entry: str) -> None:
-        self.size += len(entry) + 4
+        self.size += len(entry) + _ENTRY_OVERHEAD_BYTES
         if entry:
             self._services.append(entry)
             self.fields["services"] = self._services

@@ -1,0 +1,146 @@
+"""The numbers of the nftables netlink protocol, under the kernel's names.
+
+They come from linux/netlink.h, linux/netfilter.h, and nfnetlink.h, nf_tables.h and
+nf_tables_compat.h in linux/netfilter. Those that begin with `NFTNL` are libnftnl's.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+NF_DROP: Final = 0
+NF_ACCEPT: Final = 1
+NFT_GOTO: Final = 2**32 - 4
+
+NFNL_SUBSYS_NFTABLES: Final = 10
+NFNL_MSG_BATCH_BEGIN: Final = 16
+NFNL_MSG_BATCH_END: Final = 17
+
+NFT_CT_STATE: Final = 0
+NFT_CT_DIRECTION: Final = 1
+NFT_CT_STATUS: Final = 2
+NFT_CT_MARK: Final = 3
+NFT_CT_ZONE: Final = 17
+NFT_CT_DST_IP: Final = 20
+NFT_CT_DST_IP6: Final = 22
+
+NFT_MSG_NEWTABLE: Final = 0
+NFT_MSG_DELTABLE: Final = 2
+NFT_MSG_NEWCHAIN: Final = 3
+NFT_MSG_NEWRULE: Final = 6
+NFT_MSG_GETRULE: Final = 7
+NFT_MSG_DELRULE: Final = 8
+NFT_MSG_NEWSET: Final = 9
+NFT_MSG_GETSET: Final = 10
+NFT_MSG_DELSET: Final = 11
+NFT_MSG_NEWSETELEM: Final = 12
+NFT_MSG_GETSETELEM: Final = 13
+NFT_MSG_DELSETELEM: Final = 14
+NFT_MSG_GETGEN: Final = 16
+
+NFT_NAT_DNAT: Final = 1
+
+NFT_REG_VERDICT: Final = 0
+NFT_REG_1: Final = 1
+NFT_REG_2: Final = 2
+
+NFT_REJECT_TCP_RST: Final = 1
+
+NFT_SET_MAP: Final = 0x8
+NFT_SET_TIMEOUT: Final = 0x10
+
+NLM_F_CREATE: Final = 0x400
+NLM_F_APPEND: Final = 0x800
+
+NFTA_BITWISE_SREG: Final = 1
+NFTA_BITWISE_DREG: Final = 2
+NFTA_BITWISE_LEN: Final = 3
+NFTA_BITWISE_MASK: Final = 4
+NFTA_BITWISE_XOR: Final = 5
+
+NFTA_CHAIN_NAME: Final = 3
+NFTA_CHAIN_HOOK: Final = 4
+NFTA_CHAIN_TYPE: Final = 7
+
+NFTA_CMP_SREG: Final = 1
+NFTA_CMP_OP: Final = 2
+NFTA_CMP_DATA: Final = 3
+
+NFTA_COUNTER_PACKETS: Final = 2
+
+NFTA_CT_DREG: Final = 1
+NFTA_CT_KEY: Final = 2
+NFTA_CT_DIRECTION: Final = 3
+NFTA_CT_SREG: Final = 4
+
+NFTA_DATA_VALUE: Final = 1
+NFTA_DATA_VERDICT: Final = 2
+
+NFTA_DUP_SREG_ADDR: Final = 1
+NFTA_DUP_SREG_DEV: Final = 2
+
+NFTA_EXPR_NAME: Final = 1
+NFTA_EXPR_DATA: Final = 2
+
+NFTA_GEN_ID: Final = 1
+
+NFTA_HOOK_HOOKNUM: Final = 1
+NFTA_HOOK_PRIORITY: Final = 2
+
+NFTA_IMMEDIATE_DREG: Final = 1
+NFTA_IMMEDIATE_DATA: Final = 2
+
+NFTA_LIST_ELEM: Final = 1
+
+NFTA_LOOKUP_SET: Final = 1
+NFTA_LOOKUP_SREG: Final = 2
+NFTA_LOOKUP_DREG: Final = 3
+
+NFTA_META_DREG: Final = 1
+NFTA_META_KEY: Final = 2
+NFTA_META_SREG: Final = 3
+
+NFTA_NAT_TYPE: Final = 1
+NFTA_NAT_FAMILY: Final = 2
+NFTA_NAT_REG_ADDR_MIN: Final = 3
+
+NFTA_PAYLOAD_DREG: Final = 1
+NFTA_PAYLOAD_BASE: Final = 2
+NFTA_PAYLOAD_OFFSET: Final = 3
+NFTA_PAYLOAD_LEN: Final = 4
+
+NFTA_REJECT_TYPE: Final = 1
+
+NFTA_RULE_TABLE: Final = 1
+NFTA_RULE_CHAIN: Final = 2
+NFTA_RULE_EXPRESSIONS: Final = 4
+
+NFTA_SET_TABLE: Final = 1
+NFTA_SET_NAME: Final = 2
+NFTA_SET_FLAGS: Final = 3
+NFTA_SET_KEY_TYPE: Final = 4
+NFTA_SET_KEY_LEN: Final = 5
+NFTA_SET_DATA_TYPE: Final = 6
+NFTA_SET_DATA_LEN: Final = 7
+NFTA_SET_ID: Final = 10
+NFTA_SET_TIMEOUT: Final = 11
+NFTA_SET_USERDATA: Final = 13
+
+NFTA_SET_ELEM_KEY: Final = 1
+NFTA_SET_ELEM_DATA: Final = 2
+
+NFTA_SET_ELEM_LIST_TABLE: Final = 1
+NFTA_SET_ELEM_LIST_SET: Final = 2
+NFTA_SET_ELEM_LIST_ELEMENTS: Final = 3
+
+NFTA_TABLE_NAME: Final = 1
+
+NFTA_TARGET_NAME: Final = 1
+NFTA_TARGET_REV: Final = 2
+NFTA_TARGET_INFO: Final = 3
+
+NFTA_VERDICT_CODE: Final = 1
+NFTA_VERDICT_CHAIN: Final = 2
+
+NFTNL_UDATA_SET_KEYBYTEORDER: Final = 0
+NFTNL_UDATA_SET_DATABYTEORDER: Final = 1

@@ -9,6 +9,7 @@ from tests.support.ownership_pairs import Clients, failover_times
 from tests.support.ownership_world import (
     ANNOTATIONS,
     GATEWAY,
+    WAY_S,
     Network,
     Setup,
     World,
@@ -289,3 +290,16 @@ def test_beside_an_old_speaker_the_election_alone_decides_until_it_is_gone_for_t
     world.run(10)
     assert world.moves == []
     assert node_after_maintenance() == [successor.name]
+
+
+@pytest.mark.parametrize("nodes", [2, 3, 5])
+def test_an_answer_from_before_a_cut_does_not_unmute_the_returned_node(nodes):
+    """The cable is cut while the others say that the owner's records are complete."""
+    for seed in range(10):
+        world, ip, (owner, *others) = started(nodes=nodes, seed=seed, annotation="failback=never")
+        names = [other.name for other in others]
+        owner.process.deliver(owner.process.machine._replica.catch_up, names)
+        world.run(WAY_S / 2)
+        world.strike(owner, "no_carrier", 2.0 + world.random.random())
+        world.run(6.0)
+        assert [to for _, moved, _, to in world.moves if moved == ip] == [others[0].name], seed

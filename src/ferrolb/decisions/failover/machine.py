@@ -413,6 +413,7 @@ class Ownership:
         was_catching_up = self._own_interfaces.is_catching_up
         targets = self._own_interfaces.pending_probes(now=now)
         if self._own_interfaces.is_catching_up and not was_catching_up:
+            self._replica.on_reconnected()
             self._replica.catch_up(self._peers, now=now)
         is_returning = bool(targets) or self._own_interfaces.is_catching_up
         self.own_facts.publish(

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
 
     from ferrolb.model import IPAddress, NodeName
-    from ferrolb.protocols.records.entries import Entry
+    from ferrolb.protocols.records.entries import Entry, Message
 
     Key: TypeAlias = IPAddress | NodeName
     """Of a record, its address; of facts, their node."""
@@ -132,6 +132,7 @@ class Replica:
         self._members: Sequence[NodeName] = ()
         self._started: Collection[NodeName] = ()
         self._asked: dict[NodeName, bool] = {}  # at the start; whether each has answered
+        self._first_sequences: dict[NodeName, int] = {}  # by sender, since start or reconnection
         self._digest_at = inf
         self.enough_at = inf
         """From when the answers so far must do, although `is_complete` is false."""
@@ -144,7 +145,8 @@ class Replica:
         `started` are those of them that have finished starting.
         """
         joined = sorted(set(members).difference(self._members))
-        self._members, self._started = members, started
+        self._members = members
+        self._started = started
         self._digest_at = min(self._digest_at, now + DIGEST_S * self._chance())
         self._arriving = {name: parts for name, parts in self._arriving.items() if name in members}
         if not self.is_complete:
@@ -158,6 +160,10 @@ class Replica:
         if self._node in self._stored:
             for name in joined:
                 self.channel.send(name, self._stored[self._node].entries, now=now)
+
+    def on_reconnected(self) -> None:
+        """Note that this node was cut off, so each speaker's next datagram may be an old one."""
+        self._first_sequences.clear()
 
     def catch_up(self, members: Sequence[NodeName], *, now: float) -> None:
         """Ask a few of these speakers for the address owners and node data that this one lacks.
@@ -220,7 +226,8 @@ class Replica:
             FactsPart(self._node, version, index, len(pieces), piece)
             for index, piece in enumerate(pieces)
         ]
-        self.facts[self._node], self._versions[self._node] = facts, version
+        self.facts[self._node] = facts
+        self._versions[self._node] = version
         self._store(self._node, parts, now)
         self.tell_all(parts, now=now)
 
@@ -256,13 +263,17 @@ class Replica:
             return None, []
         if message is None:
             return None, []
-        sender, news = message.sender, list["Entry | FactsChanged"]()
+        sender = message.sender
+        may_be_old = message.entries is not None and self._is_first_datagram(message)
+        news: list[Entry | FactsChanged] = []
         for entry in message.entries or ():
             match entry:
                 case FactsPart():
                     news += self._on_part(sender, entry, now)
                 case Digest():
                     self._on_digest(sender, entry, now)
+                case Complete() if may_be_old:
+                    self._send_digest(sender, now=now)
                 case Complete() if sender in self._asked:
                     self._asked[sender] = True
                     self._check_complete(now)
@@ -290,10 +301,22 @@ class Replica:
         if self._members:
             self._send_digest(self._pick(self._members), now=now)
 
+    def _is_first_datagram(self, message: Message) -> bool:
+        """Return whether this is a known speaker's first datagram since the start or reconnection.
+
+        A speaker repeats a datagram until it is acknowledged, and newer records wait behind it. So
+        the first may answer a question from before the outage, or of this node's previous process.
+        """
+        sender = message.sender
+        if sender in self.facts or sender in self._asked:
+            self._first_sequences.setdefault(sender, message.sequence)
+        return self._first_sequences.get(sender) == message.sequence
+
     def _forget(self, key: Key) -> None:
         del self._unused[key], self._stored[key]
         if isinstance(key, str):
             del self.facts[key], self._versions[key]
+            self._first_sequences.pop(key, None)
         else:
             del self.records[key]
 
@@ -359,7 +382,8 @@ class Replica:
         except WireError:
             self.refused += 1
             return ()
-        node, before = part.node, self.facts.get(part.node)
+        node = part.node
+        before = self.facts.get(node)
         if part.version < self._versions.get(node, 0):
             return ()
         if node == self._node:  # those of an earlier process, which this one must outnumber
@@ -369,7 +393,8 @@ class Replica:
             return ()
         if part.version == self._versions.get(node) or not self._store(node, parts, now):
             return ()
-        self.facts[node], self._versions[node] = facts, part.version
+        self.facts[node] = facts
+        self._versions[node] = part.version
         is_mark_alone = before is not None and facts == replace(
             before, metadata=facts.metadata, macs=facts.macs
         )

@@ -205,6 +205,22 @@ def test_a_restarted_speaker_gets_the_records_and_replaces_its_facts():
     assert speakers["n2"].facts["n1"] == Facts()
 
 
+def test_an_answer_to_the_previous_process_does_not_complete_a_restarted_speaker():
+    speakers = Speakers("n1", "n2")
+    for replica in speakers.by_name.values():
+        replica.use(IP)
+    speakers["n1"].write(record := Record(IP, 1, "n1"), now=speakers.now)
+    speakers.run(0.1)
+    speakers["n1"].catch_up(["n2"], now=speakers.now)
+    (question,) = speakers.by_name.pop("n1").channel.datagrams_to_send(now=speakers.now)
+    speakers["n2"].on_datagram(question[1], now=speakers.now)
+    speakers.run(1)
+    restarted = speakers.start("n1")
+    while not restarted.is_complete and speakers.now < 2:
+        speakers.run(0.01)
+    assert (restarted.is_complete, restarted.records) == (True, {IP: record})
+
+
 def test_digests_bring_what_its_author_could_not_send():
     speakers = Speakers("n1", "n2", "n3")
     speakers.run(1)

@@ -89,15 +89,15 @@ async def report_frames(frames: FrameDriver, health: Health) -> None:
     Run until cancelled, and clear the report when they work again.
     """
     while True:
-        now = frames.health
-        if now.is_ok:
+        status = frames.health
+        if status.is_ok:
             health.recovered(_FRAMES)
         else:
             failures = [
                 f"{failure.interface} {failure.kind.value}: {failure.error}"
-                for failure in now.sockets
+                for failure in status.sockets
             ]
-            if now.groups:
-                failures.append(f"{now.groups} multicast groups not joined")
+            if status.groups:
+                failures.append(f"{status.groups} multicast groups not joined")
             health.failing(_FRAMES, "; ".join(failures))
         await asyncio.sleep(_HEALTH_S)

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 MAX_DEPTH: Final = 200
 """The deepest nesting accepted, also by aliases. A CRD has about 30 levels."""
 
+_TOO_DEEP: Final = f"nesting beyond the limit of {MAX_DEPTH} levels"
+
 MAX_ALIASED_BYTES: Final = 32 << 20
 """How much aliases may add to one file; nested ones grow exponentially."""
 
@@ -121,7 +123,9 @@ class _Builder:
             return None if root is None else self._node(root, 0).value
         except yaml.MarkedYAMLError as error:
             mark = error.problem_mark
-            raise YamlError(first_line + (mark.line if mark else 0)) from None
+            # Newer releases of libyaml read ahead up to a higher limit of their own.
+            problem = _TOO_DEEP if "nesting depth" in (error.problem or "") else ""
+            raise YamlError(first_line + (mark.line if mark else 0), problem) from None
         except yaml.reader.ReaderError as error:
             line = first_line + data.count(b"\n", 0, error.position)
             raise YamlError(line, "a control character") from None
@@ -201,7 +205,7 @@ class _Builder:
 
     def _check_depth(self, event: yaml.Event, depth: int) -> None:
         if depth > MAX_DEPTH:
-            raise YamlError(self._line(event), f"nesting beyond the limit of {MAX_DEPTH} levels")
+            raise YamlError(self._line(event), _TOO_DEEP)
 
 
 def _parse_tagged_scalar(event: yaml.ScalarEvent) -> Scalar:

@@ -24,7 +24,7 @@ import msgspec
 
 from ferrolb import __version__
 from ferrolb.platform import clock
-from ferrolb.platform.kube.api.connections import address_request, connect_http2, new_lane
+from ferrolb.platform.kube.api.connections import connect_http2, new_lane, set_server_name
 from ferrolb.platform.kube.api.lanes import Lanes
 from ferrolb.platform.kube.api.multiplexer import Multiplexer
 from ferrolb.platform.kube.api.older_crds import OlderCrds
@@ -481,7 +481,7 @@ class ApiClient:
 
     async def _open(self, request: httpx2.Request) -> httpx2.Response:
         """Send the request and wait for the response's headers; call it inside `_exchange`."""
-        address_request(request, self._access)
+        set_server_name(request, self._access)
         try:
             response = await self._http.send(request, stream=True)
         except (TimeoutError, ssl.SSLError):  # both are an `OSError`, but not about credentials

@@ -85,7 +85,7 @@ async def connect_http2(access: Access, *, longest_s: float) -> AsyncNetworkStre
     lane = new_lane(access, idle_s=0.0, on_http2=on_event)
     limits = httpx2.Timeout(longest_s).as_dict()
     request = httpx2.Request("GET", access.server, extensions={"timeout": limits})
-    address_request(request, access)
+    set_server_name(request, access)
     try:
         await lane.handle_async_request(request)
     except _ConnectedError as connected:
@@ -98,14 +98,10 @@ async def connect_http2(access: Access, *, longest_s: float) -> AsyncNetworkStre
     return None
 
 
-def address_request(request: httpx2.Request, access: Access) -> None:
-    """Set a request's TLS server name, and bracket an IPv6 host for an HTTP proxy."""
-    host = request.url.host
+def set_server_name(request: httpx2.Request, access: Access) -> None:
+    """Set the name that the server's certificate must have, if it is not the URL's host."""
     if access.tls_server_name:
         request.extensions["sni_hostname"] = access.tls_server_name
-    if ":" in host and access.proxy.startswith("http"):
-        request.extensions.setdefault("sni_hostname", host)
-        request.url = _BracketedURL(request.url)
 
 
 class _Lane(httpx2.AsyncHTTPTransport):
@@ -151,12 +147,3 @@ class _ConnectedError(Exception):
     def __init__(self, stream: AsyncNetworkStream) -> None:
         super().__init__()
         self.stream = stream
-
-
-class _BracketedURL(httpx2.URL):
-    """A URL whose IPv6 host is in brackets; the library would send proxies `fd00::1:6443`."""
-
-    @property
-    @override
-    def raw_host(self) -> bytes:
-        return b"[%b]" % super().raw_host

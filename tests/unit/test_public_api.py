@@ -93,7 +93,8 @@ def test_every_custom_resource_is_listed():
 
 def test_every_annotation_and_condition_is_listed():
     names = literals(r"ferrolb\.io/[\w-]+") | {one.stable for one in Annotation}
-    assert listed("Annotations and conditions") == names
+    page = (ROOT / "docs/reference/annotations.md").read_text()
+    assert set(re.findall(r"^\| `(.+?)`", page, re.MULTILINE)) == names
 
 
 def test_every_event_reason_is_listed():

@@ -102,9 +102,18 @@ def _with_tables(text: str) -> str:
         "the speaker with frr-k8s": frr_k8s_table().splitlines()[2:],
     }
     for name, rows in tables.items():
-        table = "\n".join([header, rule, *rows, ""])
+        table = "\n".join([header, rule, *_merge_rows(rows), ""])
         text = re.sub(_TABLE.format(name), lambda found, new=table: found[1] + new, text)
     return text
+
+
+def _merge_rows(rows: list[str]) -> list[str]:
+    """Give resources one row if their other cells are equal."""
+    resources: dict[tuple[str, str], list[str]] = {}
+    for row in rows:
+        where, resource, rest = row.split(" | ", 2)
+        resources.setdefault((where, rest), []).append(resource)
+    return [f"{where} | {', '.join(names)} | {rest}" for (where, rest), names in resources.items()]
 
 
 def differences() -> list[Path]:

@@ -30,8 +30,10 @@ def set_failover_time(snapshot: Snapshot, node: NodeName, time: str, *, has_flag
         annotation = f"ferrolb.io/failover-time: {time}"
         return advice(f"in the values of {installer}, add {annotation} to speaker.podAnnotations")
     if installer and installer.source is Source.HELM:
-        words = (installer.name, "CHART", "-n", namespace, "--reuse-values", "--set", value)
-        return advice(f"with your chart: {command('helm', 'upgrade', *words)}")
+        upgrade = command(
+            "helm", "upgrade", installer.name, "CHART", "-n", namespace, "-f", "values.yaml"
+        )
+        return advice(f"set {value} in the file with all your values, and run: {upgrade}")
     if installer:
         setting = (
             value

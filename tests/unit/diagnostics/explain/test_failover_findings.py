@@ -52,7 +52,10 @@ def test_an_endpoint_on_a_dead_node_is_named_once(run, words, objects, is_told):
             {"ownerReferences": [{"kind": "MetalLB", "name": "metallb"}], "labels": CHART_LABEL},
             '{"speakerConfig":{"annotations":{"ferrolb.io/failover-time":"6s"}}}',
         ),
-        ({"annotations": OUR_CHART, "labels": CHART_LABEL}, "--set speaker.failoverTime=6s"),
+        (
+            {"annotations": OUR_CHART, "labels": CHART_LABEL},
+            "set speaker.failoverTime=6s in the file",
+        ),
         ({"annotations": HELM, "labels": CHART_LABEL}, "6s to speaker.podAnnotations"),
         (
             {"annotations": OUR_CHART, "labels": {"helm.toolkit.fluxcd.io/name": "lb"}},

@@ -2,7 +2,7 @@
 
 It tries one seed after the other on each. A failure prints the options that replay it.
 
-A failing story is minimized first. Check whether a row of "Limits" in docs/failover.md explains it.
+A failing story is minimized first. A row of "Limits" in docs/protocols/failover.md may explain it.
 
     make soak STORY="n3 n5; service a fd00::107; reject kubelet n5 n3; at 0 killall n3"
 

@@ -7,6 +7,27 @@ its handover, and a rival with the ownership that it disputes.
 owner (`groups`), the *election* that ranks the nodes (`cluster`), and the *verdict* on the owner
 (`evidence`). Several inputs may change between two evaluations, so most states can be reached from
 a whole family of others. The simulation fails on a step that `TRANSITIONS` does not list.
+
+The usual transitions:
+
+```text
+            new address, and elected                     no other host has it
+          ┌───────────────────────────▶ probing ───────────────────────────────────┐
+          │ better than the owner                        the owner consents        ▼
+standby ──┼───────────────────────────▶ asking ───────────────────────────────▶ owning ──┐
+  ▲       │ owner's speaker is absent                                              ▲     │
+  │       ├───────────────────────────▶ standing in                                │     │
+  │       │                               │ the grace ends                         │     │
+  │       │ owner's node is silent        ▼              a witness, and no veto    │     │
+  │       └───────────────────────────▶ taking over ───────────────────────────────┘     │
+  │                                       │ no witness                                   │
+  │         the owner answers             ▼                                              │
+  ├──────────────────────────────────── provisional                                      │
+  │         the other has the record                     consents to a request           │
+  ├──────────────────────────────────── handing over ◀───────────────────────────────────┤
+  │         the same, or after 1 s                       no longer eligible              │
+  └──────────────────────────────────── leaving ◀────────────────────────────────────────┘
+```
 """
 
 from __future__ import annotations

@@ -8,6 +8,10 @@ Then the owning node gets unicast ARP or NDP probes on each segment. A reply fro
 *veto*: it prevents the takeover.
 
 The checks run once per owning node, however many addresses it has.
+
+Suppose that n2 is about to take over from n1. It can reach n1 on `eth0`, but not on `eth1`, the
+clients' network. The fault might be in n2's own `eth1`, so n2 first needs a reply from some other
+host on `eth1`. If n2 knows no other host on that network, it accepts a reply on `eth0` instead.
 """
 
 from __future__ import annotations

@@ -6,6 +6,10 @@ Each speaker gives the `verdict` on its own node, and gossips it. The election r
 `suspicions` weighs three sources for each of the node's `lanes`: its own `signs`, the hosts on its
 `segments`, and other speakers' `probes` through it. A prober keeps a `probed_node` for two of its
 `neighbours`. That has one of the `samples` for each lane, with `trials` of three Services.
+
+Probes that fail through a node without a speaker end its grace. Only time in which the probing node
+is itself connected counts: another probe must pass on that interface, or the owner or another known
+host must answer ARP or NDP there.
 """
 
 from __future__ import annotations

@@ -1,4 +1,13 @@
-"""Weighs this node's signs against the other speakers' probes through it, lane by lane."""
+"""Weighs this node's signs against the other speakers' probes through it, lane by lane.
+
+A cleared lane overrules the node's signs, with two exceptions. Only a *remote* lane overrules
+`pods`. And only a Service's own probes overrule `proxy`, because a stopped proxy keeps its old
+rules.
+
+When a lane fails, the uncleared lanes of its interface and IP family lose the Services that count,
+and those whose own probes fail. Among Services that would count if they had a remote Pod, the
+probed ones stand for all. No other address moves.
+"""
 
 from __future__ import annotations
 

@@ -7,6 +7,9 @@ can refute as usual. Resets, time-outs and refusals are ignored: firewalls cause
 
 A lifeline is replaced when the peer's incarnation number changes, so that a late FIN from an old
 process does not cast suspicion on the restarted one.
+
+A member reports a crash four times, 20 ms apart, each time to at most 256 randomly chosen members.
+Ordinary gossip informs the others.
 """
 
 from __future__ import annotations

@@ -3,6 +3,13 @@
 `entries` has the messages and their codec, `channel` delivers them, and `replica` keeps the copy.
 Datagrams travel as user messages of the gossip, whose key authenticates them; memberlist ignores
 such messages. Nothing here needs the API server. The rules are in `decisions.failover`.
+
+Each new owner increments a counter in the record, called the *term*. If records disagree, the
+highest term wins, and the election order breaks a tie.
+
+When a record changes, it is sent to every speaker that supports records. To recover missed changes,
+each speaker compares checksums of its records with three members at startup, and then with a random
+member every 15 s.
 """
 
 from __future__ import annotations

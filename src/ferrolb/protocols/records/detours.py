@@ -5,6 +5,13 @@ speakers would wait for a member that cannot hear them.
 
 A datagram on a detour follows the bytes `FD` and the ids of two nodes: the one that it goes *via*,
 and its target. If the two are the same, it travels by TCP.
+
+The speaker retries every second with a different relay. The receiver replies the way the message
+arrived: by TCP or through the relay. Both then send each message by UDP and by that detour, until
+UDP is faster in both directions.
+
+The relay and the target both need protocol number 3. A member suspected of having crashed gets no
+detoured messages.
 """
 
 from __future__ import annotations

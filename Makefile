@@ -146,8 +146,8 @@ test-kubernetes: $(NODES) ### Kubernetes' own tests of LoadBalancer Services (as
 test-cgroups: can-run-nodes envtest-build ### one node with a static Pod, for an emulated machine with the other version of cgroups (as root)
 	@unshare --mount --net $(BIN)/python -m tests.nodes.static_pod
 
-test-manual: check lab-programs $(NODES) test-kubeadm ### those tests of test-all that read the manual (as root, needs Go)
-	@$(RUN_PYTEST) -m manual $(QUICK) $(SIMULATIONS) $(LABS) $(TOOLS)
+test-manual: lab-programs $(NODES) test test-kubeadm ### test, and those other tests of test-all that read the manual (as root, needs Go)
+	@$(RUN_PYTEST) -m manual $(SIMULATIONS) $(LABS) $(TOOLS)
 	@FERROLB_TEST_API=real FERROLB_TEST_NODES=1 $(RUN_PYTEST) -m manual tests/envtest tests/nodes
 
 test-programs: lab-programs kubernetes-programs ### build or fetch every program of others that test-all needs, once (needs Go)

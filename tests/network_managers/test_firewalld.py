@@ -60,7 +60,8 @@ def test_layer_2_needs_the_manuals_commands_and_outlasts_reloads(tmp_path):
         assert not succeeds(site, "client", *scrape)
         assert not any(map(site.is_served, FLOATING))
         for port in (7946, 7948):
-            knock = ("bash", "-c", f": </dev/tcp/{n1.ipv4}/{port}")
+            # The kernel limits its ICMP errors, so the gossip's may crowd out this rejection.
+            knock = ("timeout", "5", "bash", "-c", f": </dev/tcp/{n1.ipv4}/{port}")
             assert succeeds(site, "n1", *knock)
             assert not succeeds(site, "n2", *knock)
 

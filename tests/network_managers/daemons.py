@@ -34,7 +34,8 @@ class Daemon:
 
 class Networkd(Daemon):
     argv = ("/usr/lib/systemd/systemd-networkd",)
-    is_up = "networkctl list eth0 | grep 'routable *configured'"
+    # The static IPv6 address alone makes the link `configured`, before DHCP has answered.
+    is_up = "networkctl list eth0 | grep 'routable *configured' && ip route | grep '^default.*eth0'"
     commands = (
         "networkctl reload",
         "touch /etc/systemd/network/eth0.network; networkctl reload",

@@ -48,7 +48,8 @@ def render_text(answer: Answer, *, is_wide: bool = False, width: int | None = No
         lines += hanging_lines(line[:start], line[start:], width=width)
         lines += [f"  {'':{padding}}   {escape(line)}" for line in cause.do]
     if hidden := len(answer.causes) - len(causes):
-        lines.append(f"  and {hidden} more: -o wide shows all")
+        omitted = f"and {hidden} more" if causes else "details are left out"
+        lines.append(f"  {omitted}: -o wide shows all")
     for text in unknown:
         lines += hanging_lines("  not known: ", text, width=width)
     return lines + end

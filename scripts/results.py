@@ -25,6 +25,8 @@ _MANUAL: Final = (
     "CONTRIBUTING.md",
     "SECURITY.md",
     "scripts/site",
+    "bench/*.md",
+    "bench/trouble/results.jsonl",
 )
 _SELECTING: Final = ("ARGS", "PYTEST_ADDOPTS")
 _DIGEST_LENGTH: Final = 16

@@ -6,6 +6,8 @@ from bench.page import to_pages
 from bench.saved import Done
 from bench.trial import Product, Sample, Sizes
 
+pytestmark = pytest.mark.manual
+
 
 def page_of(figure, ours, theirs):
     """Return both pages for one figure of the case `speakers`."""

@@ -81,6 +81,7 @@ def test_clients_see_an_outage_and_the_next_row_in_that_lab_has_none():
     assert control == harm(0, 0, 0)
 
 
+@pytest.mark.manual
 def test_the_manual_shows_every_row_with_the_published_samples():
     page = command.PAGE.read_text()
     assert "| `death` |" in page

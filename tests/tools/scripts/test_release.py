@@ -188,6 +188,8 @@ def test_another_clone_repeats_only_the_failed_part_and_names_it(failed_site, tm
     ("changed", "repeated"),
     [
         ("docs/a.md", {"site", "test-manual"}),
+        ("bench/trouble/results.jsonl", {"site", "test-manual"}),
+        ("bench/page.py", {"site", "test"}),
         ("src/ferrolb/README.md", {"site", "test"}),
         ("tests/test_a.py", {"site", "test"}),
     ],

@@ -41,7 +41,7 @@ BUSY_S = 300
 NO_COREDNS = "CoreDNSUnsupportedPlugins,CoreDNSMigration"
 """The checks of `kubeadm upgrade` that fail without it."""
 SPARES = ("n5", "n6", "n7")
-EARLIER = {"0.6": "258f7030"}
+EARLIER = "0.6.0"
 
 
 @pytest.fixture(scope="module")
@@ -105,9 +105,9 @@ def test_every_kube_proxy_serves_a_new_service_after(cluster, event):
     assert max(created_s for created_s, _ in figures) <= ELECTED_S
 
 
-def test_vip_of_the_last_release_is_replaced_node_by_node(administrator, cluster, tmp_path):
-    archive = releases.write_images(tmp_path, EARLIER)
-    (image,) = map(releases.image_of, EARLIER)
+def test_vip_of_an_earlier_release_is_replaced_node_by_node(administrator, cluster, tmp_path):
+    archive = releases.write_image(tmp_path, EARLIER)
+    image = releases.image_of(EARLIER)
     on_each(cluster.control_plane, lambda node: cluster.load(node, archive))
     with staying(cluster):
         for node in cluster.control_plane:

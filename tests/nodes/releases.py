@@ -4,7 +4,6 @@ import re
 import subprocess
 import sys
 import tomllib
-from collections.abc import Mapping
 from pathlib import Path
 
 from tests.nodes.conftest import MACHINE, ROOT
@@ -31,23 +30,28 @@ def manifest_of(release: str) -> str:
     return re.sub(r"localhost/ferrolb:\S+", image_of(release), text)
 
 
-def write_images(folder: Path, releases: Mapping[str, str] = RELEASES) -> Path:
-    """Write an archive in which each release has its own code and libraries, on today's Python."""
-    _run(sys.executable, "scripts/image.py", "--root", folder / "base")
-    [python] = (folder / "base/usr/bin").glob("python3.*[0-9]")
-    base = pack_layer(folder / "base")
+def write_image(folder: Path, release: str) -> Path:
+    """Return an archive with the release's code and libraries, on today's Python.
+
+    What the folder has from an earlier call is used again.
+    """
+    archive = folder / f"{release}.tar"
+    if archive.exists():
+        return archive
+    base = folder / "base"
+    if not base.exists():
+        _run(sys.executable, "scripts/image.py", "--root", base)
+    [python] = (base / "usr/bin").glob("python3.*[0-9]")
+    target = folder / release / "release"
+    _install(RELEASES[release], target, python=python.name.removeprefix("python"))
     config = ImageConfig(
         architecture=MACHINE,
         entrypoint=ENTRYPOINT,
         environment={"PYTHONPATH": "/release"},
     )
-    images = []
-    for release, revision in releases.items():
-        _install(revision, folder / release / "release", python=python.name.removeprefix("python"))
-        layers = [base, pack_layer(folder / release)]
-        images.append(Image(names=[image_of(release)], layers=layers, config=config))
-    write_archive(folder / "releases.tar", images)
-    return folder / "releases.tar"
+    layers = [pack_layer(base), pack_layer(folder / release)]
+    write_archive(archive, [Image(names=[image_of(release)], layers=layers, config=config)])
+    return archive
 
 
 def _install(revision: str, target: Path, *, python: str) -> None:

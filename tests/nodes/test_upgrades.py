@@ -5,21 +5,26 @@ from contextlib import nullcontext
 import pytest
 import yaml
 from tests.nodes.conftest import MANIFEST, PATIENCE, TAG, running_nodes, wait_installed
-from tests.nodes.releases import RELEASES, manifest_of, write_images
+from tests.nodes.releases import RELEASES, manifest_of, write_image
 from tests.nodes.traffic import asked_meanwhile, serve_web, unbroken
 from tests.support.cluster import advertisement, pool, service, wait_until
 
 pytestmark = pytest.mark.alone
 
-EARLIER = [release for release in RELEASES if release != TAG]
+EARLIER = [release for release in reversed(RELEASES) if release != TAG]
 WITHOUT_RECORDS = ("2b5a57b", "3294fa1", "0.2.0", "0.3.0", "0.4.0", "0.5.0")
 WITH_RECORDS = [release for release in EARLIER if release not in WITHOUT_RECORDS]
 """Beside these releases no address moves, so no connection may break."""
 
 
 @pytest.fixture(scope="module")
-def images(tmp_path_factory):
-    return write_images(tmp_path_factory.mktemp("releases"))
+def releases_folder(tmp_path_factory):
+    return tmp_path_factory.mktemp("releases")
+
+
+@pytest.fixture
+def image(releases_folder, release):
+    return write_image(releases_folder, release)
 
 
 def addresses(cluster):
@@ -41,8 +46,8 @@ def add_service(cluster, name):
 
 
 @pytest.mark.parametrize("release", EARLIER)
-def test_upgrade_and_rollback_lose_no_request_and_change_no_address(images, release, tmp_path):
-    with running_nodes(tmp_path, images) as cluster:
+def test_upgrade_and_rollback_lose_no_request_and_change_no_address(image, release, tmp_path):
+    with running_nodes(tmp_path, image) as cluster:
         cluster.apply(manifest_of(release))
         wait_installed(cluster)
         web = serve_web(cluster)
@@ -84,9 +89,9 @@ def upgrade_only(cluster, node):
 @pytest.mark.parametrize("dead", ["n1", "n2"], ids=["of-a-new-speaker", "of-an-old-speaker"])
 @pytest.mark.parametrize("release", WITH_RECORDS)
 def test_a_death_during_the_upgrade_leaves_one_node_for_both_families(
-    images, release, dead, tmp_path
+    image, release, dead, tmp_path
 ):
-    with running_nodes(tmp_path, images) as cluster:
+    with running_nodes(tmp_path, image) as cluster:
         cluster.apply(manifest_of(release))
         wait_installed(cluster)
         serve_web(cluster)

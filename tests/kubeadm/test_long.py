@@ -41,7 +41,7 @@ BUSY_S = 300
 NO_COREDNS = "CoreDNSUnsupportedPlugins,CoreDNSMigration"
 """The checks of `kubeadm upgrade` that fail without it."""
 SPARES = ("n5", "n6", "n7")
-EARLIER = "0.6.0"
+EARLIER = "258f7030"  # 0.6
 
 
 @pytest.fixture(scope="module")

@@ -31,7 +31,7 @@ def manifest_of(release: str) -> str:
 
 
 def write_image(folder: Path, release: str) -> Path:
-    """Return an archive with the release's code and libraries, on today's Python.
+    """Return an archive with a release's or commit's code and libraries, on today's Python.
 
     What the folder has from an earlier call is used again.
     """
@@ -43,7 +43,7 @@ def write_image(folder: Path, release: str) -> Path:
         _run(sys.executable, "scripts/image.py", "--root", base)
     [python] = (base / "usr/bin").glob("python3.*[0-9]")
     target = folder / release / "release"
-    _install(RELEASES[release], target, python=python.name.removeprefix("python"))
+    _install(RELEASES.get(release, release), target, python=python.name.removeprefix("python"))
     config = ImageConfig(
         architecture=MACHINE,
         entrypoint=ENTRYPOINT,

@@ -131,6 +131,7 @@ class Survey:
                 self._objects,
                 namespace=self._lb_namespace,
                 lb_class=lb_class,
+                unreachable_nodes={node.metadata.name for node in nodes if node.is_unreachable},
             ),
             nodes={node.name: node for node in map(node_from, nodes)},
             node_addresses={

@@ -70,7 +70,9 @@ class Cluster:
         states = self.add(kube.CONFIGURATION_STATES, kube.decode_raw, namespace)
         self._objects[kube.CONFIGURATION_STATES.kind] = states
         self._depend_on(states, lambda obj: read_conditions(obj.content))
-        self._depend_on(self._nodes, lambda node: (kube.node_from(node), node.addresses))
+        self._depend_on(
+            self._nodes, lambda node: (kube.node_from(node), node.addresses, node.is_unreachable)
+        )
         self._depend_on(self._namespaces, self._selectable_labels)
         self._depend_on(self._pods, lambda pod: pod.value)
 
@@ -107,8 +109,11 @@ class Cluster:
             kind: [obj.content for obj in cache.values()] for kind, cache in self._objects.items()
         }
         pods = [pod.value for pod in self._pods.values() if pod.value]
+        unreachable = {node.metadata.name for node in self._nodes.values() if node.is_unreachable}
         return Snapshot(
-            installation=find_installation(pods, objects, namespace=self.namespace),
+            installation=find_installation(
+                pods, objects, namespace=self.namespace, unreachable_nodes=unreachable
+            ),
             nodes={node.name: node for node in nodes},
             node_addresses={
                 NodeName(node.metadata.name): tuple(map(parse_address, node.addresses))

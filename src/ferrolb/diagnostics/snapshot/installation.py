@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import POOL_KIND, read_conditions, read_facts
@@ -18,14 +18,14 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Container, Mapping, Sequence
 
     from ferrolb.model import Json, JsonObject
 
 DEFAULT_NAMESPACE: Final = "metallb-system"
 
 NODE_LOST: Final = "its node does not respond"
-"""The `problem` of a Pod that Kubernetes has marked because its kubelet is silent."""
+"""The `problem` of a Pod whose kubelet is silent."""
 
 _GOSSIP_PORT: Final = "7946"
 _OURS: Final = re.compile("metallb|ferrolb", re.IGNORECASE)
@@ -191,12 +191,14 @@ def find_installation(
     *,
     namespace: str = "",
     lb_class: str = "",
+    unreachable_nodes: Container[str] = (),
 ) -> Installation:
     """Return the FerroLB or MetalLB installation in `namespace`.
 
     If `namespace` is empty, consider all namespaces, and prefer an installation that serves the
     loadBalancerClass `lb_class`.
     """
+    pods = [_mark_lost(pod) if pod.node in unreachable_nodes else pod for pod in pods]
     states = objects.get("ConfigurationState", ())
     names = (
         ({namespace} - {""})
@@ -212,6 +214,13 @@ def find_installation(
             installation.namespace != DEFAULT_NAMESPACE,
         ),
     )
+
+
+def _mark_lost(pod: ProgramPod) -> ProgramPod:
+    """Mark an unready Pod of an unreachable node. Kubernetes marks only those that were ready."""
+    if pod.is_running and not pod.is_ready:
+        return replace(pod, is_running=False, problem=NODE_LOST)
+    return pod
 
 
 def _installation(

@@ -110,6 +110,22 @@ def test_a_takeover_may_come_a_minute_before_the_pod_shows_the_failure(phase, ex
     assert world.wait() == expected
 
 
+@pytest.mark.parametrize(("ready", "expected"), [("Unknown", []), ("False", ["node"])])
+def test_a_speaker_that_was_unready_is_gone_once_its_kubelet_is_silent(ready, expected):
+    def reporting(status):
+        return node(FIRST) | {"status": {"conditions": [{"type": "Ready", "status": status}]}}
+
+    starting = metallb_pod("speaker", FIRST)
+    starting["status"]["conditions"] = [
+        {"type": kind, "status": "False"} for kind in ("Ready", "ContainersReady")
+    ]
+    world = Observed("speaker", *LAYER2, starting, reporting("False"))
+    world.put(announced("web", SECOND))
+    assert world.wait(55) == []
+    world.put(reporting(ready))
+    assert world.wait() == expected
+
+
 @pytest.mark.parametrize(("name", "expected"), [(FIRST, ["node"]), (THIRD, [])])
 def test_an_observer_for_one_node_ignores_the_others(name, expected):
     assert Observed("speaker", *LAYER2, announced("web", SECOND), node=name).wait() == expected

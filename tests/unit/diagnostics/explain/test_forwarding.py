@@ -1,6 +1,7 @@
 """What the commands say about nodes that do not serve, or could not be checked."""
 
 import pytest
+from tests.support import cluster
 from tests.unit.diagnostics.explain import test_checks
 from tests.unit.diagnostics.explain.test_checks import OURS, facts, pod
 from tests.unit.diagnostics.explain.test_gossip import COMMANDS, text_of
@@ -66,3 +67,14 @@ def test_a_speaker_that_outlives_its_kubelet_is_believed_while_others_reach_it(r
     of_n2 = report("n2", unreached=[] if is_reached else [{"node": "n1", "wasMember": True}])
     output = run([*OURS, lost, report("n1", "avoided:proxy"), of_n2], "status")
     assert ("start k3s again" in text_of(output)) is is_reached
+
+
+@pytest.mark.parametrize("ready", ["Unknown", "False", "True"])
+def test_a_node_that_died_while_its_speaker_was_unready_is_named(run, ready):
+    starting = pod("speaker", "n1")
+    starting["status"]["conditions"] = [
+        {"type": kind, "status": "False"} for kind in ("Ready", "ContainersReady")
+    ]
+    n1 = cluster.node("n1") | {"status": {"conditions": [{"type": "Ready", "status": ready}]}}
+    output = run([*OURS, n1, starting], "status")
+    assert ("the node does not respond" in text_of(output)) is (ready == "Unknown")

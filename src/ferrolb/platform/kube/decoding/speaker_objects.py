@@ -131,6 +131,8 @@ class NodeObject(msgspec.Struct, frozen=True, gc=False):
     internal_ips: tuple[str, ...] = ()
     plugin_stopped_at: datetime | None = None
     """When calico-node set `NetworkUnavailable` as it stopped, by the node's clock."""
+    is_unreachable: bool = False
+    """Whether `Ready` is `Unknown`: the kubelet has stopped reporting."""
 
     def plugin_restart_left_s(self, now: datetime) -> float:
         """Return for how much longer the network plugin counts as restarting; 0 if it does not.
@@ -160,6 +162,7 @@ def decode_node(data: bytes | msgspec.Raw) -> NodeObject:
         metadata=wire.metadata,
         is_network_unavailable=stated.get("NetworkUnavailable") == "True",
         is_ready=stated.get("Ready", "True") == "True",
+        is_unreachable=stated.get("Ready") == "Unknown",
         addresses=tuple(
             entry.address for entry in status.addresses or () if entry.type in _IP_TYPES
         ),

@@ -22,6 +22,8 @@ GONE_S: Final = 4.0
 
 PROGRAMS: Final = ("etcd", "kube-apiserver", "kube-controller-manager")
 
+_SLOW_START: Final = "still waiting for the API server"
+
 
 @dataclass(frozen=True)
 class Program:
@@ -42,6 +44,11 @@ class Program:
     @property
     def output(self) -> str:
         return (self.folder / "output").read_text(encoding="utf-8")
+
+    @property
+    def lines(self) -> list[str]:
+        """The output without the warnings about a slow start, which depend on the machine."""
+        return [line for line in self.output.splitlines() if _SLOW_START not in line]
 
     @property
     def kubectl(self) -> Kubectl:

@@ -35,7 +35,7 @@ def ready_binaries(tmp_path: Path) -> Path:
 def test_kubeconfig_is_private_and_works_once_the_line_is_out(tmp_path):
     with running(tmp_path) as program:
         program.wait_ready()
-        (line,) = program.output.splitlines()
+        (line,) = program.lines
         assert line.startswith("serving on https://127.0.0.1:")
         assert line.endswith(f", kubeconfig {program.kubeconfig}")
         assert stat.S_IMODE(program.kubeconfig.stat().st_mode) == 0o600
@@ -83,7 +83,7 @@ def test_the_end_of_one_child_is_the_end_of_all(tmp_path, name):
         os.kill(program.pid_of(name), signal.SIGKILL)
         assert program.popen.wait(DEADLINE_S) == 1
         program.wait_gone()
-        last = program.output.splitlines()[1:]
+        last = program.lines[1:]
         if name == "janitor":
             assert last == ["error: the process that cleans up behind this one was killed"]
         else:
@@ -158,7 +158,7 @@ def test_port_in_use_is_told_before_anything_starts(tmp_path):
 def test_port_of_another_one_is_in_use(tmp_path):
     with running(tmp_path / "one") as first:
         first.wait_ready()
-        address = first.output.split()[2].removeprefix("https://").removesuffix(",")
+        address = first.lines[0].split()[2].removeprefix("https://").removesuffix(",")
         with running(tmp_path / "two", "--listen", address) as second:
             assert second.popen.wait(DEADLINE_S) == 1
             assert "cannot listen on" in second.output
@@ -179,7 +179,7 @@ def test_ready_binaries_without_controller_manager_run_and_say_so(tmp_path, read
     env = {"KUBEBUILDER_ASSETS": str(ready_binaries), "FERROLB_ENVTEST_DIR": str(tmp_path)}
     with running(tmp_path, env=env) as program:
         program.wait_ready()
-        warning, line = program.output.splitlines()
+        warning, line = program.lines
         assert "no kube-controller-manager" in warning
         assert "deleted namespaces stay" in warning
         assert line.startswith("serving on ")

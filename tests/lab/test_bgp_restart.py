@@ -130,13 +130,18 @@ class Network(RoutedCluster):
 
         wait_until(f"{sessions} BFD sessions are up", lambda: count() == sessions)
 
+    def set_router_bfd(self, *, is_on: bool) -> None:
+        """Turn FRR's BFD with the nodes on or off. It starts off; BIRD's is always on.
+
+        FRR 10.3 accepts no BGP session while the BFD that it expects is down.
+        """
+        if self.is_frr:
+            line = "neighbor {} bfd profile patient" if is_on else "no neighbor {} bfd"
+            self.configure_router(*map(line.format, NODES))
+
     def connect(self, **spec: Any) -> None:
         """Give each node one session for each address family."""
-        if self.is_frr:  # FRR 10.3 accepts no session while the BFD that it expects is down
-            line = (
-                "neighbor {} bfd profile patient" if "bfdProfile" in spec else "no neighbor {} bfd"
-            )
-            self.configure_router(*map(line.format, NODES))
+        self.set_router_bfd(is_on="bfdProfile" in spec)
         spec |= {"myASN": 64513, "peerASN": 64512, "connectTime": "1s"}
         self.apply(peer_object("four", ROUTER, **spec), peer_object("six", "fd00:99::2", **spec))
         self.wait_both_led("n1", "n2")

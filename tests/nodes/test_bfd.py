@@ -27,6 +27,7 @@ def network(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Network]:
     with Lab.up(node_options(name="bfd", root=folder, nodes=2, images=(IMAGE,))) as lab:
         up = Network(folder=folder, kubeconfig=lab.kubeconfig, lab=lab, is_frr=True)
         up.start_router()
+        up.set_router_bfd(is_on=True)
         up.kubectl("apply", "-f", str(MANIFEST))
         wait_installed(up)
         yield up

@@ -67,6 +67,7 @@ def network(tmp_path: Path) -> Iterator[Network]:
     with Lab.up(node_options(name="frr", root=tmp_path, nodes=2, images=images)) as lab:
         up = Network(folder=tmp_path, kubeconfig=lab.kubeconfig, lab=lab, is_frr=True)
         up.start_router()
+        up.set_router_bfd(is_on=True)
         chart = write_metallb_chart(tmp_path / "metallb", *former_release())
         Helm(kubeconfig=up.kubeconfig)("install", "metallb", chart, "--create-namespace")
         up.kubectl("rollout", "status", "deployments,daemonsets", OURS, PATIENCE)

@@ -37,6 +37,7 @@ def network(request, tmp_path_factory):
     with Lab.up(node_options(name="valid", root=folder, nodes=2, images=(IMAGE,))) as lab:
         up = Network(folder=folder, kubeconfig=lab.kubeconfig, lab=lab, is_frr=True)
         up.start_router()
+        up.set_router_bfd(is_on=True)
         up.apply(text)
         wait_installed(up)
         yield up

@@ -33,7 +33,7 @@ collect_ignore_glob = LONG if os.environ.get("FERROLB_TEST_NODES") else ["test_*
 ROOT = Path(__file__).parents[2]
 MACHINE = {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
 
-IMAGE = Path(os.environ.get("FERROLB_IMAGE") or ROOT / f"dist/ferrolb-{MACHINE}.tar")
+IMAGE = Path(os.environ.get("FERROLB_IMAGE") or ROOT / f"dist/ferrolb-{MACHINE}.tar").absolute()
 MANIFEST = IMAGE.with_name("ferrolb.yaml")
 TAG = re.findall(r" image: \S+:(\S+)", MANIFEST.read_text())[0] if MANIFEST.exists() else "unbuilt"
 PROGRAMS = {program: f"localhost/ferrolb-{program}:{TAG}" for program in ("controller", "speaker")}

@@ -4,7 +4,7 @@ import time
 
 import pytest
 from tests.lab.test_handovers import dropping
-from tests.support.cluster import advertisement, pool, wait_until
+from tests.support.cluster import pool, wait_until, with_failback
 from tests.support.lab_forwarding import running, web
 
 from ferrolb.decisions.forwarding.rollout import ARRIVAL_S, NOTICE_S
@@ -18,7 +18,7 @@ OWN = "10.99.0.11"  # n1's, and n2 wins its election
 def cluster(tmp_path_factory):
     with running(tmp_path_factory.mktemp("lab"), nodes=2) as up:
         local = web("web", IP, app=None, externalTrafficPolicy="Local")
-        up.apply(pool("main", f"{IP}/32", f"{OWN}/32"), advertisement(), local)
+        up.apply(pool("main", f"{IP}/32", f"{OWN}/32"), with_failback(), local)
         up.wait_members()
         yield up
 

@@ -162,7 +162,7 @@ async def compare(seed, folder):
             cluster.apply(obj)
         cluster.start_controller()
         for name in NODES:
-            cluster.start_speaker(name)
+            cluster.start_speaker(name, cordon_is_maintenance=True)
         await check(cluster)
         for _ in range(CHANGES):
             cluster.apply(author.change())
@@ -174,6 +174,11 @@ async def compare(seed, folder):
         cluster.apply(author.change())
         await check(cluster)
         await check_archive(cluster, folder)
+        cordon = {"spec": {"unschedulable": True}}
+        await cluster.api.patch(f"/api/v1/nodes/{author.choice(NODES)}", cordon)
+        places = await settle(cluster)
+        await check_plan(cluster, places)  # the observer assumes the default flags
+        await check_explain(cluster, places)
         for task in cluster.tasks.values():
             task.cancel()
 

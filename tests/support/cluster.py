@@ -310,6 +310,13 @@ def advertisement(name: str = "everything", **spec: Any) -> dict[str, Any]:
     }
 
 
+def with_failback(value: str = "immediate") -> dict[str, Any]:
+    """Return an L2Advertisement by which even a `Local` address returns to the hash's node."""
+    layer2 = advertisement()
+    layer2["metadata"]["annotations"] = {"ferrolb.io/failback": value}
+    return layer2
+
+
 def node(name: str = "node-a", **labels: str) -> dict[str, Any]:
     """Return a Node."""
     return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels}}

@@ -50,7 +50,8 @@ class MemoryCluster:
         program = _Controller(self.api, options, Rights(Program.CONTROLLER))
         self.tasks["controller"] = self._group.create_task(program.run())
 
-    def start_speaker(self, node):
+    def start_speaker(self, node, **more):
+        """`more` has further fields of its `SpeakerOptions`."""
         ip = f"10.0.9.{node[1:]}"
         arguments = [f"--ml-bindaddr={ip}" if self._has_gossip else "--port=0"]
         arguments.append(f"--lb-class={self._common['lb_class']}")
@@ -70,6 +71,7 @@ class MemoryCluster:
             node_name=node,
             pod_name=node,
             gossip=gossip if self._has_gossip else None,
+            **more,
         )
 
         async def run():

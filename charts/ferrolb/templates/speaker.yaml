@@ -46,6 +46,9 @@ spec:
             {{- with $own.replyMarkMask }}
             - --reply-mark-mask={{ printf "%#x" (int64 .) }}
             {{- end }}
+            {{- if $own.cordonIsMaintenance }}
+            - --cordon-is-maintenance
+            {{- end }}
             {{- if $own.keepConnections }}
             - --keep-connections
             {{- with $own.keepConnectionsFor }}

@@ -64,6 +64,7 @@ class SpeakerFlags(ProgramFlags):
     forwarding_check: str | None
     failover_time: float | None
     restart_grace: float
+    cordon_is_maintenance: bool
     keep_connections: bool
     keep_connections_for: float
     reply_mark_mask: int

@@ -227,6 +227,13 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     help="The bits of the firewall mark that the annotation ferrolb.io/reply-via uses.",
 )
 @click.option(
+    "--cordon-is-maintenance",
+    envvar="FERROLB_CORDON_IS_MAINTENANCE",
+    is_flag=True,
+    show_envvar=True,
+    help="Move addresses and routes off a cordoned node. All speakers need it, and gossip.",
+)
+@click.option(
     "--keep-connections",
     envvar="FERROLB_KEEP_CONNECTIONS",
     is_flag=True,
@@ -327,6 +334,7 @@ def speaker_options(
         bgp_listen_port=flags.bgp_listen_port,
         frr_namespace=flags.frrk8s_namespace,
         passes_secrets=flags.frrk8s_secret_passthrough,
+        cordon_is_maintenance=flags.cordon_is_maintenance,
         keeps_connections=flags.keep_connections,
         keep_connections_s=flags.keep_connections_for,
         reply_mark_mask=flags.reply_mark_mask,

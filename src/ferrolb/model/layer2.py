@@ -75,6 +75,8 @@ class Node:
     Kubernetes sets it to `Unknown` about 40 s after the kubelet's last heartbeat.
     """
     is_in_maintenance: bool = False
+    """Whether it has the maintenance annotation."""
+    is_cordoned: bool = False
     internal_ips: tuple[str, ...] = ()
     is_plugin_restarting: bool = False
     """Whether `NetworkUnavailable` so far only means that the network plugin's agent restarts."""
@@ -113,6 +115,8 @@ class Endpoints:
     """While no endpoint is usable, the nodes with one that is not terminating."""
     sharing: Sharing | None = None
     """Set if these stand for the endpoints of several Services that share an address."""
+    is_partly_terminating: bool = False
+    """Whether a node is `terminating` for only some of the Services that share the address."""
 
     @property
     def ready(self) -> frozenset[NodeName]:

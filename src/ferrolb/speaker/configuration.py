@@ -130,7 +130,10 @@ class ConfigurationReconciler:
         self._view: View | None = None
         # with gossip, a speaker shows by itself whether its node works
         self._nodes = NodeIndex(
-            self._watches.nodes, with_readiness=self._options.gossip is None, on_change=on_nodes
+            self._watches.nodes,
+            with_readiness=self._options.gossip is None,
+            with_cordon=self._options.cordon_is_maintenance,
+            on_change=on_nodes,
         )
         self._former: tuple[Former, ...] = ()
         self._since = 0.0  # when the view's configuration came into force

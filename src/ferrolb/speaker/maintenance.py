@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.announce import Hindrance
 from ferrolb.model import (
     MAINTENANCE_ANNOTATION,
     EventNote,
@@ -40,6 +41,7 @@ class MaintenanceReporter:
         recorder: Recorder,
         decided: asyncio.Event,
         kept: Callable[[], Collection[ServiceKey]],
+        follows_pods: Callable[[ServiceKey], bool] = lambda _: False,
     ) -> None:
         """Create the reporter of this node's maintenance; `run` starts it.
 
@@ -49,19 +51,20 @@ class MaintenanceReporter:
             recorder: sends the events.
             decided: set while no Service waits to be reconciled.
             kept: returns the Services that this node announces and is not handing over.
+            follows_pods: returns whether the policy Local decides where a Service is announced.
         """
         self._node = node
         self._nodes = nodes
         self._recorder = recorder
         self._decided = decided
         self._kept = kept
+        self._follows_pods = follows_pods
         self._changed = asyncio.Event()
-        self._is_in_force = False
+        self._in_force = Hindrance.NONE
 
     def set_view(self, view: View) -> None:
         """Read from `view` whether this node is in maintenance, and schedule a new report."""
-        node = view.nodes.get(self._node)
-        self._is_in_force = node is not None and node.is_in_maintenance
+        self._in_force = view.maintenance_of(self._node)
         self.touch()
 
     def touch(self) -> None:
@@ -80,9 +83,11 @@ class MaintenanceReporter:
         """Update the Node's maintenance event, and log it if it is new."""
         obj = self._nodes.get(("", self._node))
         text = None if obj is None else obj.metadata.maintenance
-        if is_maintenance(text) and not self._is_in_force:
+        if is_maintenance(text) and self._in_force is not Hindrance.MAINTENANCE:
             return  # no decision has used it yet
         note = None if text is None else explain(text, sorted(self._kept()))
+        if note is None and self._in_force is Hindrance.CORDONED:
+            note = self._explain_cordon()
         if note is None or obj is None:
             self._recorder.end(MAINTENANCE_ANNOTATION)
             return
@@ -92,6 +97,14 @@ class MaintenanceReporter:
         (get_logger().warning if is_warning else get_logger().info)(
             "maintenance", reason=note.reason, message=note.message
         )
+
+    def _explain_cordon(self) -> EventNote | None:
+        """Return the event for a cordon; None while only the eviction of Pods is awaited."""
+        kept = self._kept()
+        stranded = sorted(key for key in kept if not self._follows_pods(key))
+        if kept and not stranded:
+            return None
+        return _handover_note(stranded)
 
 
 def node_subject(node: NodeObject) -> EventSubject:
@@ -115,8 +128,10 @@ def explain(text: str, kept: Collection[ServiceKey]) -> EventNote | None:
             f'{MAINTENANCE_ANNOTATION} is {quote(text[:40])}, neither "true" nor "false": '
             "the node keeps its addresses",
         )
-    if not asked:
-        return None
+    return _handover_note(kept) if asked else None
+
+
+def _handover_note(kept: Collection[ServiceKey]) -> EventNote:
     if not kept:
         return EventNote(
             EventType.NORMAL, "addressesHandedOver", "no Service is announced from this node"

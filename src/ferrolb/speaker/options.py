@@ -152,6 +152,8 @@ class SpeakerOptions:
     """
     keep_connections_s: float = DEFAULT_KEEP_CONNECTIONS_S
     """How long this node still serves the connections of an address that has left it."""
+    cordon_is_maintenance: bool = False
+    """Whether a cordoned node ranks lower. It takes effect once all gossip members have it."""
     reply_mark_mask: int = DEFAULT_MARK_MASK
     """The bits of the firewall mark that `ferrolb.io/reply-via` uses."""
     gossip: GossipOptions | None = None

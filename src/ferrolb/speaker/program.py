@@ -152,6 +152,7 @@ class _Speaker:
             recorder=shared.recorder,
             decided=shared.decided,
             kept=lambda: {*self._layer2.services.kept(), *self._bgp.announced()},
+            follows_pods=self._follows_pods,
         )
         self._layer2 = Layer2(shared, interfaces, speakers, changed=self._on_announced)
         self._bgp = Bgp(
@@ -415,6 +416,12 @@ class _Speaker:
     def _touch_connections(self) -> None:
         if self._connections is not None:
             self._connections.touch()
+
+    def _follows_pods(self, key: ServiceKey) -> bool:
+        """Return whether a Service, or one that shares its address, has the policy Local."""
+        service = self._shared.watches.services.get(key)
+        is_local = service is not None and service.is_local
+        return is_local or bool(self._shared.sharers.partners(key))
 
     def _on_announced(self) -> None:
         self._maintenance.touch()

@@ -52,7 +52,7 @@ from ferrolb.decisions.announce.other_nodes import (
 )
 from ferrolb.decisions.announce.outages import Outages
 from ferrolb.decisions.announce.parts import addresses_of, keyed_parts, parts_of, service_key
-from ferrolb.decisions.announce.ranking import failed_interfaces, is_draining
+from ferrolb.decisions.announce.ranking import failed_interfaces, is_draining, stays_with_owner
 from ferrolb.decisions.announce.reasons import (
     REASONS,
     Hindrance,
@@ -187,6 +187,7 @@ __all__ = [
     "several_announcers",
     "socket_not_opened",
     "speaker_lacks_api",
+    "stays_with_owner",
     "unfit_reason",
     "unlisted_reasons",
     "unusable",

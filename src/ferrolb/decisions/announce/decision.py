@@ -329,7 +329,7 @@ def unusable(
 def node_matters(old: Node | None, new: Node | None) -> bool:
     """Return whether a Node's change can affect what is announced; None is a missing Node.
 
-    Nodes are updated every few seconds; heartbeats, taints and cordons are no matter.
+    Nodes are updated every few seconds; heartbeats and taints are no matter.
     """
     if old is None or new is None:
         return old is not new

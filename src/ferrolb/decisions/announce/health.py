@@ -41,8 +41,21 @@ class Health:
         if owner and self.hindered.get(owner) is Hindrance.PLUGIN_RESTARTING:
             del self.hindered[owner]
             self._hinder(owner, view.hindrance_of(owner, is_announcing=True))
+        if self._is_local and Rules.KEPT_CONNECTIONS not in view.rules:
+            self._ignore_cordon_of(owner)
         for node in view.fitness.faults:
             self._hinder(node, view.fault_of(node, self._addresses))
+
+    def _ignore_cordon_of(self, owner: NodeName | None) -> None:
+        """Leave the address with a cordoned owner, so that its Pod can finish its connections.
+
+        Speakers without records do not know the owner, so they ignore every cordon.
+        """
+        knows_owner = Rules.FAILBACK in self._view.rules
+        cordoned = [node for node, why in self.hindered.items() if why is Hindrance.CORDONED]
+        for node in cordoned:
+            if node == owner or not knows_owner:
+                del self.hindered[node]
 
     def _hinder(self, node: NodeName, hindrance: Hindrance) -> None:
         if hindrance > self.hindered.get(node, Hindrance.NONE):

@@ -113,6 +113,8 @@ def _rank_by_endpoints(subject: Subject, eligibility: Eligibility, view: View) -
             evens_out=eligibility.evens_out,
         )
         failback_s = inf  # the plan for all addresses decides on moves
+    if stays_with_owner(subject.service, eligibility, view):
+        failback_s = inf
 
     order = health.fittest_first(order)
     if subject.first and (failback_s or not view.pinned.isdisjoint(subject.addresses)):
@@ -129,9 +131,21 @@ def _rank_by_endpoints(subject: Subject, eligibility: Eligibility, view: View) -
     )
 
 
+def stays_with_owner(service: Service, eligibility: Eligibility, view: View) -> bool:
+    """Return whether the policy Local keeps an address from failing back.
+
+    Otherwise each new replica could take the address, and break all of its connections.
+    """
+    if not service.is_local or Rules.LOCAL_STAYS not in view.rules:
+        return False
+    return not (eligibility.has_failback_rule or eligibility.spread or _siblings(service))
+
+
 def is_draining(service: Service, endpoints: Endpoints, view: View) -> bool:
     """Return whether a rollout keeps an address where it is, for the sake of its connections."""
-    if not (service.is_local and endpoints.is_draining):
+    # A UDP Service's slice can show a terminating Pod before that of its TCP partner does.
+    awaits_partner = endpoints.is_partly_terminating and Rules.JOINT_DRAINING in view.rules
+    if not (service.is_local and (endpoints.is_draining or awaits_partner)):
         return False
     return Rules.SERVING in view.rules and Rules.KEPT_CONNECTIONS not in view.rules
 

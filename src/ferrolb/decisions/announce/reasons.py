@@ -41,6 +41,8 @@ class Hindrance(IntEnum):
     NONE = 0
     RECOVERING = auto()
     """The node has lost the address by the forwarding check, and has not passed it for long."""
+    CORDONED = auto()
+    """The node is cordoned, and all speakers have `--cordon-is-maintenance`."""
     MAINTENANCE = auto()
     PLUGIN_RESTARTING = auto()
     """The node's network plugin restarts. It does not count for what the node announces already."""
@@ -272,6 +274,15 @@ REASONS: Final = (
         phrase="{} was in maintenance",
         recovery="the maintenance of {} had ended",
         forecast="{} would be in maintenance",
+        is_fault=IsFault.NEVER,
+    ),
+    Reason(
+        code="maintenance",
+        word="cordoned",
+        found_as=(Hindrance.CORDONED,),
+        phrase="{} was cordoned",
+        recovery="{} was uncordoned",
+        forecast="{} would be cordoned",
         is_fault=IsFault.NEVER,
     ),
     Reason(

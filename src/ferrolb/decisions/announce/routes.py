@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     )
 
 _HINDERED: Final = {
+    Hindrance.CORDONED: WithholdReason.NODE_IN_MAINTENANCE,
     Hindrance.MAINTENANCE: WithholdReason.NODE_IN_MAINTENANCE,
     Hindrance.PLUGIN_RESTARTING: WithholdReason.NODE_PLUGIN_RESTARTING,
     Hindrance.STARTING: WithholdReason.NODE_STARTING,

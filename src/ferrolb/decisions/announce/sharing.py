@@ -73,10 +73,12 @@ def await_unready(deciding: Sharer, sharing: Sharing, nodes: frozenset[NodeName]
 
 def _common_endpoints(all_endpoints: Sequence[Endpoints]) -> Endpoints:
     nodes = frozenset.intersection(*(endpoints.nodes for endpoints in all_endpoints))
+    terminating = {nodes & endpoints.terminating for endpoints in all_endpoints}
     return Endpoints(
         has_usable=True,
         nodes=nodes,
-        terminating=nodes & {node for endpoints in all_endpoints for node in endpoints.terminating},
+        terminating=frozenset.union(*terminating),
+        is_partly_terminating=len(terminating) > 1,
         unready=nodes & {node for endpoints in all_endpoints for node in endpoints.unready},
         is_draining=any(endpoints.is_draining for endpoints in all_endpoints),
         arriving=nodes & {node for endpoints in all_endpoints for node in endpoints.arriving},

@@ -333,9 +333,17 @@ class View:
             return Hindrance.STARTING
         if node in self.restarting_plugins and not is_announcing:
             return Hindrance.PLUGIN_RESTARTING
+        return self.maintenance_of(node)
+
+    def maintenance_of(self, node: NodeName) -> Hindrance:
+        """Return what puts a node into maintenance: its annotation, a cordon, or nothing."""
         found = self.nodes.get(node)
-        if found is not None and found.is_in_maintenance:
+        if found is None:
+            return Hindrance.NONE
+        if found.is_in_maintenance:
             return Hindrance.MAINTENANCE
+        if found.is_cordoned and Rules.CORDONS in self.rules:
+            return Hindrance.CORDONED
         return Hindrance.NONE
 
 

@@ -10,7 +10,8 @@ A speaker publishes one number, such as `#2`. Each includes those before it:
 | 3 | FerroLB 0.7 | ranks a speaker without the API server last; detours for its messages |
 | | | announces a shared address by the endpoints of all its Services |
 | 4 | FerroLB 0.8 | a node keeps its addresses while its network plugin restarts |
-| 5 | this release | a Service that no node can serve has no say on its shared address |
+| 5 | FerroLB 0.9 | a Service that no node can serve has no say on its shared address |
+| 6 | this release | a `Local` address stays with its owner; its Services drain together |
 
 Within protocol 0, single words tell the releases apart. Give a new ability a new number, or a word
 if it also applies with `--failover-profile=metallb`.
@@ -34,7 +35,7 @@ RECORD_PER_ADDRESS: Final = 2
 API_REPORTS: Final = 3
 DETOURS: Final = 3
 
-PROTOCOL: Final = 5
+PROTOCOL: Final = 6
 """The protocol of this release."""
 
 
@@ -68,12 +69,18 @@ class Rules(Flag):
     """With `--keep-connections`: a move breaks no connection, so a rollout need not delay it."""
     SERVABLE_SHARERS = auto()
     """A Service that no node can serve neither holds nor moves the address that it shares."""
+    LOCAL_STAYS = auto()
+    """With the policy Local, an address fails back only if its advertisements ask for that."""
+    JOINT_DRAINING = auto()
+    """A shared address waits for a terminating Pod, whichever Service's slice shows it first."""
+    CORDONS = auto()
+    """With `--cordon-is-maintenance`: a cordoned node ranks lower."""
 
 
 METALLB_RULES: Final = Rules.SHORT_HOLD
 """The rules of MetalLB 0.16.1, and of FerroLB's speakers beside it."""
 
-CURRENT_RULES: Final = ~Rules.KEPT_CONNECTIONS
+CURRENT_RULES: Final = ~(Rules.KEPT_CONNECTIONS | Rules.CORDONS)
 """The rules of this release with its default flags."""
 
 RULES_WITHOUT_GOSSIP: Final = (
@@ -87,6 +94,7 @@ _RULES_BY_WORD: Final = {
     "place": Rules.PLACEMENT,
     "serve": Rules.SERVING | Rules.NODE_ADDRESSES,
     "keep": Rules.KEPT_CONNECTIONS,
+    "cordon": Rules.CORDONS,
 }
 
 _RULES_BY_PROTOCOL: Final = {
@@ -95,6 +103,7 @@ _RULES_BY_PROTOCOL: Final = {
     3: Rules.SHARERS,
     4: Rules.PLUGIN_RESTARTS,
     5: Rules.SERVABLE_SHARERS,
+    6: Rules.LOCAL_STAYS | Rules.JOINT_DRAINING,
 }
 
 

@@ -16,6 +16,7 @@
 | `+serve` | it elects by the words of `findings`, and by the rules for rollouts |
 | `+lanes` | it knows that probe results are a sample, and judges its node by lanes |
 | `+keep` | it has `--keep-connections` |
+| `+cordon` | it has `--cordon-is-maintenance` |
 | `!NAME:SEGMENTS:NETWORKS` | the interface NAME has failed; lists are separated by commas |
 | `ndp` among those SEGMENTS | the interface works, but cannot do NDP |
 | `@SEGMENT` | a working interface is attached to that segment |
@@ -76,6 +77,7 @@ class Report:
     knows_serving: bool = False
     knows_lanes: bool = False
     keeps_connections: bool = False
+    cordon_is_maintenance: bool = False
     findings: Findings = field(default_factory=Findings)
 
 
@@ -93,7 +95,7 @@ def with_report(metadata: bytes, report: Report, *, sessions: Iterable[str] = ()
     flags |= {"place": True, "kubelet": report.has_kubelet, "noapi": not report.has_api}
     flags |= {"pods": report.has_pod_routes, "noproxy": report.forgoes_proxy}
     flags |= {"serve": report.knows_serving, "keep": report.keeps_connections}
-    flags |= {"lanes": report.knows_lanes}
+    flags |= {"lanes": report.knows_lanes, "cordon": report.cordon_is_maintenance}
     metadata = with_words(metadata, b"#", [str(report.protocol)] if report.protocol else [])
     if report.failover_s is not None:
         metadata = with_words(metadata, b"/", [f"{report.failover_s * 1000:.0f}"])
@@ -130,6 +132,7 @@ def read_report(metadata: bytes) -> Report | None:
         knows_serving="serve" in flags,
         knows_lanes="lanes" in flags,
         keeps_connections="keep" in flags,
+        cordon_is_maintenance="cordon" in flags,
         findings=read_findings(metadata),
     )
 

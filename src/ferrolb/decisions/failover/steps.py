@@ -12,6 +12,7 @@ from ferrolb.decisions.announce import (
     Withhold,
     WithholdReason,
     is_draining,
+    stays_with_owner,
 )
 from ferrolb.decisions.election import elect
 from ferrolb.decisions.failover.dependencies import (
@@ -208,6 +209,8 @@ def _is_outranked_by_rollout(ctx: Context, ev: Evaluation, election: Judgement) 
     eligibility = election.eligibility
     if not (leader and eligibility and is_draining(ev.service, ev.endpoints, ev.view)):
         return False
+    if stays_with_owner(ev.service, eligibility, ev.view):
+        return False  # a pin would also hold against a failback that the user sets later
     is_equal = eligibility.scores.get(leader) == eligibility.scores.get(ctx.node)
     return leader != ctx.node and ctx.node in ev.endpoints.ready and is_equal
 

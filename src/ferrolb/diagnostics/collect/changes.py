@@ -275,7 +275,8 @@ class _Draft:
                 self._reselected.append(service.key)
             return Step(target, content, service=service)
         if resource is kube.NODES:
-            node = kube.node_from(kube.decode_node(_encode_json(content)), now=self._snapshot.now)
+            decoded = kube.decode_node(_encode_json(content))
+            node = kube.node_from(decoded, with_cordon=True, now=self._snapshot.now)
             return Step(target, content, node=node)
         check = kube.decode_endpoint_slice if resource is kube.ENDPOINT_SLICES else kube.decode_raw
         check(_encode_json(content))

@@ -26,7 +26,6 @@ async def read_migration(survey: Survey, *, namespace: str, is_back: bool) -> Sn
         **dict.fromkeys(resources.ROLES, own),
         **dict.fromkeys(resources.CLUSTER_ROLES, Query()),
         resources.PROMETHEUS_RULES: Query(),
-        kube.NODES: Query(),  # `Snapshot.nodes` does not show which are cordoned
         kube.FRR_CONFIGURATIONS: Query(),
         kube.CONFIG_MAPS: resources.extras(own.namespace),
         kube.CUSTOM_RESOURCE_DEFINITIONS: resources.PEER_DEFINITION,

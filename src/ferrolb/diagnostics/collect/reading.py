@@ -123,7 +123,7 @@ class Survey:
         )
         self._unread.pop(kube.ADDRESS_POOLS.kind, None)  # obsolete, so roles rarely include it
         unique = {(pod.namespace, pod.name): pod for listed in pods for pod in listed if pod}
-        node_from = partial(kube.node_from, now=self.snapshot().now)
+        node_from = partial(kube.node_from, with_cordon=True, now=self.snapshot().now)
         self._snapshot = replace(
             self._snapshot,
             installation=find_installation(

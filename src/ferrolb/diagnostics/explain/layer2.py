@@ -31,6 +31,7 @@ from ferrolb.diagnostics.explain.events import last_announcer, newest_event
 from ferrolb.diagnostics.explain.finding import Announcement
 from ferrolb.diagnostics.explain.forwarding import not_serving
 from ferrolb.diagnostics.explain.gossip import without_api
+from ferrolb.diagnostics.explain.planned_work import maintenance_line, staying_lines
 from ferrolb.diagnostics.explain.programs import (
     list_pods,
     not_reported,
@@ -103,6 +104,8 @@ class Layer2:
         if successors[1:] and decision.verdict.placing:
             following = "the node with the fewest addresses"
         causes.append(Cause("next", f"{following}, if {node} fails"))
+        causes += maintenance_line(decision.verdict)
+        causes += staying_lines(self._contest, node, self._selecting)
         passed_over = (self._fitness_finding(node) for node in successors)
         causes += [finding.as_cause("passed over") for finding in passed_over if finding][
             :_MAX_PASSED_OVER

@@ -11,6 +11,7 @@ from ferrolb.diagnostics.explain.failover_time import failover_line
 from ferrolb.diagnostics.explain.finding import answer_of, not_found, time_of
 from ferrolb.diagnostics.explain.forwarding import not_serving
 from ferrolb.diagnostics.explain.gossip import without_api
+from ferrolb.diagnostics.explain.planned_work import cordon_line
 from ferrolb.diagnostics.explain.programs import speaker_complaint
 from ferrolb.diagnostics.explain.routing import no_peer
 from ferrolb.diagnostics.explain.sessions import session_state, shortfalls
@@ -45,6 +46,7 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
     lines = [finding.as_cause() for finding in problems[1:]]
     lines += [finding.as_cause("BGP") for finding in sessions if finding not in problems]
     lines += examination.remarks({Kind.NODE: [name]}, [*problems, *sessions])
+    lines += cordon_line(decisions, name)
     if facts := decisions.facts.get(name):
         lines.append(Cause("speaker", f"{facts.version}, since {time_of(facts.started)}"))
         lines += failover_line(facts)
@@ -68,7 +70,7 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
         return answer_of(
             of_answers.NODE_UNKNOWN(), snapshot, f"Node {name} may announce, but", lines
         )
-    state = "is in maintenance" if snapshot.nodes[name].is_in_maintenance else "is eligible"
+    state = "is in maintenance" if decisions.view.maintenance_of(name) else "is eligible"
     return answer_of(
         of_answers.NODE_ANNOUNCES(counts=" and ".join(counts)),
         snapshot,

@@ -28,6 +28,7 @@ from ferrolb.diagnostics.explain.checks.spread import SPREAD
 from ferrolb.diagnostics.explain.clients import Connection, Symptom, why_not_connected
 from ferrolb.diagnostics.explain.finding import as_sentence
 from ferrolb.diagnostics.explain.forwarding import readiness
+from ferrolb.diagnostics.explain.planned_work import why_cordon_flag_is_idle
 from ferrolb.diagnostics.explain.programs import lease_holder
 from ferrolb.diagnostics.explain.segment import carried
 from ferrolb.diagnostics.explain.unanswered import unanswered_probes
@@ -241,10 +242,11 @@ def _speakers(decisions: Decisions) -> tuple[str, JsonObject]:
     }
     ready = [pod.is_ready and node not in decisions.gaps.silent for node, pod in pods.items()]
     line, values = _programs(decisions, ready, versions.values())
-    nodes = decisions.snapshot.nodes
-    in_maintenance = sorted(name for name in nodes if nodes[name].is_in_maintenance)
+    in_maintenance = sorted(filter(decisions.view.maintenance_of, decisions.snapshot.nodes))
     if in_maintenance:
         line += f"; in maintenance: {name_some(in_maintenance)}"
+    if remark := why_cordon_flag_is_idle(decisions):
+        line += f"; {remark}"
     values["inMaintenance"] = [*in_maintenance]
     return "not installed" if decisions.has_no_speakers else line, values
 

@@ -12,6 +12,7 @@ from ferrolb.decisions.config import (
     POOL_KIND,
 )
 from ferrolb.decisions.connections import DRAINED_CONDITION
+from ferrolb.decisions.election import Rules
 from ferrolb.diagnostics.explain import Kind, ineffective_annotations
 from ferrolb.diagnostics.plan.connections import Fate, Outlook, outlook
 from ferrolb.diagnostics.plan.effects import Comparison, Effect, EffectCode, Placement
@@ -120,7 +121,9 @@ def answer_plan(
         code=code,
         verdict=verdict,
         causes=tuple(problems),
-        do=tuple(_hand_over(snapshot, change, worst)) if change.drained and can_hand_over else (),
+        do=tuple(_hand_over(comparison.before, change, worst))
+        if change.drained and can_hand_over
+        else (),
         unknown=(
             *unread,
             *secrets.unknown(),
@@ -148,22 +151,26 @@ def answer_plan(
     return replace(answer, details=details)
 
 
-def _hand_over(snapshot: Snapshot, change: Change, connections: Outlook | None) -> Iterator[str]:
+def _hand_over(state: Decisions, change: Change, connections: Outlook | None) -> Iterator[str]:
     nodes = sorted(change.drained)
-    yield command(
-        "kubectl", "annotate", "--overwrite", "node", *nodes, f"{MAINTENANCE_ANNOTATION}=true"
-    )
+    if Rules.CORDONS in state.rules:
+        begin = ["cordon", *nodes]
+        end = ["uncordon", *nodes]
+    else:
+        begin = ["annotate", "--overwrite", "node", *nodes, f"{MAINTENANCE_ANNOTATION}=true"]
+        end = ["annotate", "node", *nodes, f"{MAINTENANCE_ANNOTATION}-"]
+    yield command("kubectl", *begin)
     if connections and connections.fate is Fate.KEPT:
         yield command(
             "kubectl",
             "wait",
             "-n",
-            snapshot.installation.namespace,
+            state.snapshot.installation.namespace,
             *(f"configurationstate/speaker-{node}" for node in nodes),
             f"--for=condition={DRAINED_CONDITION}",
             "--timeout=1h",
         )
-    yield advice(f"afterwards: kubectl annotate node {' '.join(nodes)} {MAINTENANCE_ANNOTATION}-")
+    yield advice(f"afterwards: kubectl {' '.join(end)}")
 
 
 def _problems(state: Decisions) -> Iterator[Cause]:

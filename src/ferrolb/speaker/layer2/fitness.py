@@ -126,6 +126,7 @@ class FitnessReporter:
                 knows_serving=True,
                 knows_lanes=True,
                 keeps_connections=self._shared.options.keeps_connections,
+                cordon_is_maintenance=self._shared.options.cordon_is_maintenance,
                 findings=self._findings,
             )
         failed_before = {interface.name for interface in self._failed}

@@ -112,6 +112,8 @@ class OtherSpeakers:
         shared = self._shared
         if shared.options.gossip is None:
             get_logger().info("no gossip: a speaker is expected to run on every node")
+            if shared.options.cordon_is_maintenance:
+                get_logger().warning("--cordon-is-maintenance has no effect without gossip")
             return None
         callbacks = MemberCallbacks(
             changed=self.follow_members,

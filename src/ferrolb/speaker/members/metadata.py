@@ -86,6 +86,7 @@ class GossipMetadata:
             knows_serving=True,
             knows_lanes=True,
             keeps_connections=options.keeps_connections,
+            cordon_is_maintenance=options.cordon_is_maintenance,
         )
         """What this speaker gossips about its node's readiness and failed interfaces."""
 

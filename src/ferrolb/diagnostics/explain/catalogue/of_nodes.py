@@ -87,7 +87,7 @@ IN_MAINTENANCE = Entry(
     (Kind.NODE,),
     "the node is in maintenance",
     meaning="The node is in [maintenance](failover.md), so it announces no routes.",
-    remedy="End the maintenance.",
+    remedy="Remove its annotation. With `--cordon-is-maintenance`, uncordon it.",
 )
 
 STARTING = Entry(

@@ -17,7 +17,7 @@ from ferrolb.diagnostics.explain.migration import releases
 from ferrolb.diagnostics.explain.pending import can_decide
 from ferrolb.diagnostics.report import Severity, command, name_some
 from ferrolb.diagnostics.snapshot import changes_at_start
-from ferrolb.model import EXCLUDE_LABEL, Annotation, NodeName, object_at, text_at
+from ferrolb.model import EXCLUDE_LABEL, Annotation, NodeName, object_at
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -101,13 +101,9 @@ def nodes(migration: Migration) -> Iterator[Finding]:
 
 def cordoned(migration: Migration) -> Iterator[Finding]:
     """Yield a finding for cordoned nodes that only the installed MetalLB excludes."""
-    names = sorted(
-        text_at(node, "metadata", "name")
-        for node in migration.snapshot.objects.get("Node", ())
-        if object_at(node, "spec").get("unschedulable")
-    )
+    names = sorted(name for name, node in migration.snapshot.nodes.items() if node.is_cordoned)
     rule = migration.decisions.view.excluding_rule
-    names = [name for name in names if rule(NodeName(name)) is not NodeRule.EXCLUDED_BY_LABEL]
+    names = [name for name in names if rule(name) is not NodeRule.EXCLUDED_BY_LABEL]
     if names and migration.release == _EXCLUDES_CORDONED and not migration.decisions.only_assigns:
         is_layer2 = may_use_layer2(migration.decisions)
         yield (of_migration.CORDONED if is_layer2 else of_migration.CORDONED_GETS_ROUTES)(

@@ -190,6 +190,7 @@ def node_from(
     *,
     labels: Iterable[str] | None = None,
     with_readiness: bool = True,
+    with_cordon: bool = False,
     now: datetime | None = None,
 ) -> Node:
     """Convert an API Node to a `model.Node`; with `labels`, keep only those label keys.
@@ -203,6 +204,7 @@ def node_from(
         is_network_unavailable=obj.is_network_unavailable,
         is_ready=obj.is_ready or not with_readiness,
         is_in_maintenance=is_maintenance(obj.metadata.maintenance) is True,
+        is_cordoned=obj.is_cordoned and with_cordon,
         internal_ips=obj.internal_ips,
         is_plugin_restarting=now is not None and obj.plugin_restart_left_s(now) > 0,
     )

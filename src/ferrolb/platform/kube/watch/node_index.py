@@ -26,16 +26,19 @@ class NodeIndex:
         cache: Cache[NodeObject],
         *,
         with_readiness: bool,
+        with_cordon: bool = False,
         on_change: Callable[[], None] = lambda: None,
     ) -> None:
         """Create an index that subscribes to the cache of Nodes.
 
-        Without `with_readiness`, every Node counts as ready. `on_change` is also called when a
-        network plugin's time to restart is over, which no watch reports.
+        Without `with_readiness`, every Node counts as ready, and without `with_cordon` as
+        schedulable. `on_change` is also called when a network plugin's time to restart is over,
+        which no watch reports.
         """
         self._cache = cache
         self._on_change = on_change
         self._with_readiness = with_readiness
+        self._with_cordon = with_cordon
         self._labels: frozenset[str] | None = None  # None until `nodes` is called
         self._nodes: dict[NodeName, Node] = {}
         self.changed: set[NodeName] = set()
@@ -72,7 +75,12 @@ class NodeIndex:
         self._on_change()
 
     def _reduce(self, obj: NodeObject) -> Node:
-        node = node_from(obj, labels=self._labels, with_readiness=self._with_readiness)
+        node = node_from(
+            obj,
+            labels=self._labels,
+            with_readiness=self._with_readiness,
+            with_cordon=self._with_cordon,
+        )
         if obj.plugin_stopped_at is None:
             self._plugin_deadlines.pop(node.name, None)
             return node

@@ -1,0 +1,83 @@
+"""Explains what a cordon does, and why an address stays although another node ranks first."""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING
+
+from ferrolb.decisions.announce import Hindrance, is_draining, stays_with_owner
+from ferrolb.decisions.config import FAILBACK
+from ferrolb.decisions.election import Rules
+from ferrolb.diagnostics.report import Cause, name_some
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ferrolb.decisions.announce import Contest, NodeVerdicts
+    from ferrolb.diagnostics.snapshot import Decisions
+    from ferrolb.model import L2Advertisement, NodeName
+
+
+def why_cordon_flag_is_idle(decisions: Decisions) -> str:
+    """Return a remark if only some speakers have `--cordon-is-maintenance`; otherwise ""."""
+    by_node = decisions.rules_by_node
+    lacking = sorted(node for node in by_node if Rules.CORDONS not in by_node[node])
+    if not lacking or len(lacking) == len(by_node):
+        return ""
+    return f"--cordon-is-maintenance has no effect while it is missing on {name_some(lacking)}"
+
+
+def cordon_line(decisions: Decisions, node: NodeName) -> Iterator[Cause]:
+    """Yield the line of `explain node` for a node that is cordoned, and has no annotation."""
+    maintenance = decisions.view.maintenance_of(node)
+    if maintenance is Hindrance.CORDONED:
+        text = "that is maintenance, by --cordon-is-maintenance"
+        if Rules.KEPT_CONNECTIONS not in decisions.rules:
+            text += "; layer-2 addresses with the policy Local leave with their Pods"
+        yield Cause("cordoned", text)
+    elif not maintenance and decisions.snapshot.nodes[node].is_cordoned:
+        usual = "that moves nothing, unless the speakers have gossip and --cordon-is-maintenance"
+        yield Cause("cordoned", why_cordon_flag_is_idle(decisions) or usual)
+
+
+def maintenance_line(ranking: NodeVerdicts) -> Iterator[Cause]:
+    """Yield the line of `explain service` with the nodes that maintenance ranks lower."""
+    states = {Hindrance.CORDONED: "cordoned", Hindrance.MAINTENANCE: "in maintenance"}
+    found = [
+        f"{node} is {states[hindrance]}"
+        for node, hindrance in sorted(ranking.hindered.items())
+        if hindrance in states and node in ranking.unfit
+    ]
+    if found:
+        yield Cause("passed over", name_some(found))
+
+
+def staying_lines(
+    contest: Contest, owner: NodeName, advertisements: tuple[L2Advertisement, ...]
+) -> Iterator[Cause]:
+    """Yield why `owner` keeps an address from a better node, and how to return it."""
+    view = contest.view
+    ranking = contest.ranking(owner=owner)
+    if ranking.leader == owner or ranking.placing or contest.verdict(owner=owner).leader != owner:
+        return
+    eligibility = view.eligibility(advertisements)
+    slowest = max(advertisements, key=lambda advertisement: advertisement.failback_s)
+    remedy = f"set {FAILBACK}=immediate on L2Advertisement {slowest.name}"
+    if is_draining(contest.service, contest.endpoints, view):
+        why = "a terminating Pod still serves"
+        remedy = ""
+    elif not view.pinned.isdisjoint(contest.addresses):
+        why = "a return would break its connections"
+        remedy = f"put {owner} into maintenance for a moment"
+    elif stays_with_owner(contest.service, eligibility, view):
+        why = "with the policy Local, an address does not fail back"
+    elif slowest.failback_s == inf:
+        why = "the failback is never"
+    elif slowest.failback_s:
+        why = f"the failback is delayed by {slowest.failback_s:g} s"
+    else:
+        why = "no node can serve another Service on this address"
+        remedy = ""
+    yield Cause("stays", f"on {owner}, although {ranking.leader} ranks first: {why}")
+    if remedy:
+        yield Cause("to return it", remedy)

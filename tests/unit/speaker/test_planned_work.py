@@ -39,7 +39,7 @@ def _in_memory(monkeypatch):
         return True
 
     def neighbours_with(mac):
-        return [parse_address(f"10.0.9.{str(mac)[-1]}")]
+        return [parse_address(f"10.0.9.{mac[-1]}")]
 
     replace_sockets_with_segment(monkeypatch)
     monkeypatch.setattr("ferrolb.speaker.members.component.addresses_of", neighbours_with)

@@ -283,7 +283,7 @@ test-network-managers: setup ; @$(RUN_PYTEST) tests/network_managers ## [15 min,
 test-replies: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/{lab,nodes}/test_replies.py ## [6 min, go, nodes] reply-via and answer-ping in a lab, and on real nodes in both modes of kube-proxy
 test-rootless: setup ; @$(IN_VENV) scripts/test_rootless.sh $(ARGS) ## [30 min, go, lab] the tests that make networks, without any right (root gives all of them up)
 test-switch: has-metallb $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_switch.py ## [4 min, go, nodes, metallb] from MetalLB to FerroLB and back, under traffic
-test-upgrades: $(NODES) ; @$(RUN_PYTEST) tests/nodes/test_upgrades.py ## [45 min, go, nodes] from each earlier release to this one and back, under traffic
+test-upgrades: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/lab/test_planned_upgrade.py tests/nodes/test_upgrades.py ## [45 min, go, nodes] from each earlier release to this one and back, under traffic
 test-vip: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) -s tests/lab/test_vip_members.py tests/envtest/test_vip*.py ## [20 min, go, lab, debian] vip under systemd, with expiring certificates, other keys and earlier releases
 
 test-announcements: has-metallb setup ## [20 min, lab, metallb] the same generated edits for MetalLB's speakers and for ours; SEQUENCES=12 SEED=0
@@ -341,7 +341,7 @@ test-pythons: setup ## [5 min, micromamba] the commands' tests with conda-forge'
 # The repetitions and variants that CI leaves out, without the files that have a suite of their own.
 IN_OTHER_SUITES := $(addprefix tests/,property/test_file_edits envtest/test_healthy envtest/test_vip \
   $(addprefix simulation/test_,dead_nodes forwarding lanes) \
-  $(addprefix lab/test_,churn file_edits forwarding one_address replies vip_members) \
+  $(addprefix lab/test_,churn file_edits forwarding one_address planned_upgrade replies vip_members) \
   $(addprefix nodes/test_,bfd bgp busy_rollouts forwarding from_frr_k8s last_valid manifests placement))
 VARIANTS := $(LONG) PYTEST_ADDOPTS="$(addprefix --deselect=,$(IN_OTHER_SUITES))"
 

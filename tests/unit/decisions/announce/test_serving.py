@@ -104,6 +104,15 @@ def test_a_draining_node_keeps_the_address_if_a_move_would_break_connections(
     assert (ranking.leader, A not in ranking.unfit) == (B, may_keep)
 
 
+@pytest.mark.parametrize("keeps_connections", [True, False])
+def test_a_cordon_moves_a_local_address_only_if_connections_are_kept(keeps_connections):
+    endpoints, view = situation("healthy", "healthy", keeps_connections=keeps_connections)
+    nodes = {**view.nodes, A: replace(view.nodes[A], is_cordoned=True)}
+    view = knowing(replace(view, nodes=nodes), Rules.CORDONS)
+    ranking = judge(LOCAL, endpoints, view, now=0, owner=A).verdict
+    assert (A in ranking.unfit) == keeps_connections
+
+
 @pytest.mark.parametrize(
     ("node", "other", "healthy_at", "until"),
     [

@@ -77,12 +77,18 @@ class Peers:
             if now - self._absences.setdefault(name, _Absence(now, now)).since >= self._absence_s:
                 self._forget(name)
 
-    def on_probe(self, name: NodeName, *, is_answered: bool, now: float) -> None:
-        """Record whether a node answered a probe; stop forwarding to one that stays silent."""
+    def on_probe(
+        self, name: NodeName, *, is_answered: bool, now: float, is_cordoned: bool = False
+    ) -> None:
+        """Record whether a node answered a probe; stop forwarding to one that stays silent.
+
+        A cordoned node is not awaited. It is probably rebooting, and the packets that it swallows
+        include those of all carriers after it.
+        """
         if (absence := self._absences.get(name)) is not None:
             if is_answered:
                 absence.answered_at = now
-            elif now - absence.answered_at >= SILENCE_S:
+            elif is_cordoned or now - absence.answered_at >= SILENCE_S:
                 self._forget(name)
 
     def _forget(self, name: NodeName) -> None:

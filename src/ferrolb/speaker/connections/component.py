@@ -303,7 +303,14 @@ class Connections:
             is_answered = address is not None and (
                 bool(echoes.take_replies()) or await is_listening(*address) is not None
             )
-        self._peers.on_probe(name, is_answered=is_answered, now=self._shared.now())
+            is_answered |= bool(echoes.take_replies())  # a busy node answers late
+        node = self._shared.watches.nodes.get(("", name))
+        self._peers.on_probe(
+            name,
+            is_answered=is_answered,
+            is_cordoned=node is None or node.is_cordoned,  # a drained Node may be deleted first
+            now=self._shared.now(),
+        )
         if not is_answered:
             self.touch()
 

@@ -24,6 +24,12 @@ MAX_REPORTED: Final = 1024
 """For at most so many addresses, another host's claim is logged, once each. So a host that
 claims thousands does not fill the log."""
 
+SUCCESSION_S: Final = 2.0
+"""A claim counts only if this node still announces the address so much later.
+
+Otherwise it came from the next owner, whose frame can overtake the news of its election.
+"""
+
 
 class FrameObserver:
     """Counts received and sent ARP and NDP frames in metrics.
@@ -36,9 +42,11 @@ class FrameObserver:
         metrics: SpeakerMetrics,
         *,
         claimed: Callable[[Claimed], bool],
+        is_announced: Callable[[IPAddress], bool] = lambda _: True,
     ) -> None:
         self._metrics = metrics
         self._claimed = claimed
+        self._is_announced = is_announced
         self._reported: set[IPAddress] = set()
         self.request_received = metrics.request_received
         self.answered = metrics.answered
@@ -67,15 +75,17 @@ class FrameObserver:
         get_logger().debug("frame not sent", ip=str(ip))
 
     def yields(self, claim: Claimed) -> bool:
-        """Count another host's ARP or NDP announcement of an address that this node announces.
-
-        Return whether this node should give the address up to that host.
-        """
-        self._metrics.claimed(claim.ip)
+        """Return whether this node gives an address up to another host that announces it."""
         return self._claimed(claim)
 
     def claimed(self, ip: IPAddress, mac: MacAddress) -> None:
-        """Warn once that another host claims an address which this node keeps announcing."""
+        """Count another host's claim and warn of it once, unless the address is moving there."""
+        asyncio.get_running_loop().call_later(SUCCESSION_S, self._report_claim, ip, mac)
+
+    def _report_claim(self, ip: IPAddress, mac: MacAddress) -> None:
+        if not self._is_announced(ip):
+            return
+        self._metrics.claimed(ip)
         if ip not in self._reported and len(self._reported) < MAX_REPORTED:
             self._reported.add(ip)
             get_logger().warning(

@@ -97,7 +97,9 @@ class MemoryCluster:
         )
         if plural == "services":
             count = 1 if obj["spec"]["ipFamilyPolicy"] == "SingleStack" else 2
-            new = merge(new, {"spec": {"clusterIPs": ["10.96.0.1", "fd96::1"][:count]}})
+            is_only_six = obj["spec"].get("clusterIPs") == ["fd96::1"]
+            ips = ["fd96::1"] if is_only_six else ["10.96.0.1", "fd96::1"][:count]
+            new = merge(new, {"spec": {"clusterIPs": ips}})
             if obj["spec"]["type"] != "LoadBalancer":
                 new = merge(new, {"status": {"loadBalancer": None}})
         self.api.put(plural, new)

@@ -110,7 +110,7 @@ class Endpoints:
     arriving: frozenset[NodeName] = frozenset()
     """The nodes with a new ready endpoint whose service proxy is still awaited."""
     refusing: frozenset[NodeName] = frozenset()
-    """Those of `terminating` whose Pods refuse connections. A speaker knows only of its own."""
+    """Those of `terminating` whose Pods refuse or have vanished. A speaker knows only its own."""
     unusable: frozenset[NodeName] = frozenset()
     """While no endpoint is usable, the nodes with one that is not terminating."""
     sharing: Sharing | None = None

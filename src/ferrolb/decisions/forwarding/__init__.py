@@ -7,11 +7,12 @@ from ferrolb.decisions.forwarding.context import Peer
 from ferrolb.decisions.forwarding.jobs import ROUND_S, HostQuery, Query, Syn
 from ferrolb.decisions.forwarding.lanes import Path, Target, homes_of, path_through
 from ferrolb.decisions.forwarding.reporting import cure_of, faults_to_relay, not_serving, symptom_of
-from ferrolb.decisions.forwarding.rollout import Rollout, arrivals
+from ferrolb.decisions.forwarding.rollout import VANISHED_S, Rollout, arrivals
 from ferrolb.decisions.forwarding.signs import Sign
 
 __all__ = [
     "ROUND_S",
+    "VANISHED_S",
     "ForwardingCheck",
     "HostQuery",
     "Path",

@@ -19,7 +19,7 @@ _TIMEOUT_S: Final = 0.3
 _RESET_AT_CLOSE: Final = struct.pack("ii", 1, 0)
 
 
-async def is_listening(ip: IPAddress, port: int) -> bool | None:
+async def is_listening(ip: IPAddress, port: int, *, limit_s: float = _TIMEOUT_S) -> bool | None:
     """Return True if a connection is accepted, False if it is refused, and None otherwise.
 
     A reset replaces the handshake's last ACK. So the program at that port sees no connection: it
@@ -30,7 +30,7 @@ async def is_listening(ip: IPAddress, port: int) -> bool | None:
         with socket.socket(family, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as sock:
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_AT_CLOSE)
-            async with timeout(_TIMEOUT_S):
+            async with timeout(limit_s):
                 await asyncio.get_running_loop().sock_connect(sock, (str(ip), port))
     except ConnectionRefusedError:
         return False

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.forwarding import Rollout, arrivals
+from ferrolb.decisions.forwarding import VANISHED_S, Rollout, arrivals
 from ferrolb.model import Endpoints, ServiceKey
 from ferrolb.platform.net import health_at, is_listening
 
@@ -37,7 +37,7 @@ class Rollouts:
         async with asyncio.TaskGroup() as group:
             while True:
                 key = await self._begun.get()
-                group.create_task(self._follow(key), name="rollout")
+                group.create_task(self._follow(key, group), name="rollout")
 
     def _on_endpoints(self, key: ServiceKey, before: Endpoints, after: Endpoints) -> None:
         service = self._shared.watches.services.get(key)
@@ -52,8 +52,11 @@ class Rollouts:
             rollout.on_endpoints(arrived, now=self._shared.now())
             self._publish(key, rollout)
 
-    async def _follow(self, key: ServiceKey) -> None:
-        """Poll a Service's terminating Pods and arriving nodes, until there are none."""
+    async def _follow(self, key: ServiceKey, group: asyncio.TaskGroup) -> None:
+        """Poll a Service's terminating Pods and arriving nodes, until there are none.
+
+        The connections to Pods run in `group`, so that a silent Pod delays no other question.
+        """
         shared = self._shared
         rollout = self._rollouts[key]
         while service := shared.watches.services.get(key):
@@ -61,9 +64,10 @@ class Rollouts:
             port = service.health_port
             if not (shared.node in endpoints.terminating or rollout.arriving):
                 break
-            pods = set(shared.endpoints.draining(key, shared.node))
+            rollout.set_draining(set(shared.endpoints.draining(key, shared.node)))
+            for pod in rollout.take_pods_to_ask(now=shared.now()):
+                group.create_task(self._ask_pod(key, *pod), name="terminating Pod")
             await asyncio.gather(
-                *(self._ask_pod(pod, rollout) for pod in pods - rollout.refused),
                 *(self._ask_proxy(node, port, rollout) for node in rollout.nodes_to_ask(endpoints)),
             )
             self._publish(key, rollout)
@@ -72,9 +76,14 @@ class Rollouts:
         del self._rollouts[key]
         shared.endpoints.set_progress(key)
 
-    async def _ask_pod(self, pod: tuple[IPAddress, int], rollout: Rollout) -> None:
-        if await is_listening(*pod) is False:
-            rollout.refused.add(pod)
+    async def _ask_pod(self, key: ServiceKey, ip: IPAddress, port: int) -> None:
+        is_accepted = await is_listening(ip, port, limit_s=VANISHED_S)
+        if is_accepted is None:
+            return
+        for rollout in self._rollouts.values():  # several Services may select the Pod
+            rollout.on_pod_answer(ip, port, is_accepted=is_accepted)
+        if not is_accepted and key in self._rollouts:
+            self._publish(key, self._rollouts[key])
 
     async def _ask_proxy(self, name: NodeName, port: int, rollout: Rollout) -> None:
         node = self._shared.watches.nodes.get(("", name))
@@ -89,9 +98,8 @@ class Rollouts:
         index = self._shared.endpoints
         node = self._shared.node
         endpoints = index.endpoints(key)
-        pods = set(index.draining(key, node))
-        rollout.end_waits(endpoints, now=self._shared.now())
-        rollout.refused.intersection_update(pods)
-        all_refuse = bool(pods) and pods == rollout.refused
-        refusing = [node] if all_refuse and node in endpoints.terminating else []
+        now = self._shared.now()
+        rollout.set_draining(set(index.draining(key, node)))
+        rollout.end_waits(endpoints, now=now)
+        refusing = [node] if rollout.has_drained(endpoints, now=now) else []
         index.set_progress(key, arriving=rollout.arriving, refusing=refusing)

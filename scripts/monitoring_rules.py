@@ -137,7 +137,10 @@ ALERTS: Final = (
         "FerroLBAddressFlaps",
         "warning",
         "0m",
-        "sum by (namespace, ip) (increase(ferrolb_layer2_address_moves_total[1h])) > 10",
+        # An address that follows its Pod through a patch night passes each node once, and may
+        # return to it. That counts 3 there, and a little more by Prometheus' extrapolation.
+        "sum by (namespace, ip) (increase(ferrolb_layer2_address_moves_total[1h])) > 10"
+        " and max by (namespace, ip) (increase(ferrolb_layer2_address_moves_total[1h])) > 3.5",
         "An address keeps moving between nodes.",
         "{{ $labels.ip }} moved more than five times in an hour. "
         "Look for restarting speakers or endpoints, and for unstable links.",
@@ -176,7 +179,8 @@ ALERTS: Final = (
         "5m",
         "max by (namespace, ip) (ferrolb_vip_held) == 0"
         " or min by (namespace, ip) (ferrolb_vip_ready) == 0"
-        " or max by (namespace, ip) (ferrolb_vip_absent_peers) > 0",
+        # the window keeps one node's reboot from continuing the wait that the last one began
+        " or max by (namespace, ip) (min_over_time(ferrolb_vip_absent_peers[90s])) > 0",
         "A control-plane node cannot serve the API server's address.",
         "{{ $labels.ip }} has no node, or fewer to move to. "
         "Run `ferrolb vip status` on the control-plane nodes.",
@@ -194,7 +198,11 @@ ALERTS: Final = (
         "warning",
         "10m",
         # the outcomes `conflict` and `gone` are normal in a busy cluster
-        'sum by (namespace, resource) (rate(ferrolb_api_writes_total{outcome="error"}[5m])) > 0',
+        'sum by (namespace, resource) (rate(ferrolb_api_writes_total{outcome="error"}[5m])) > 0'
+        # Failed writes are retried, so a pause means that they have succeeded. Without this, the
+        # reboots of several API servers would add up.
+        " unless"
+        ' sum by (namespace, resource) (rate(ferrolb_api_writes_total{outcome="error"}[2m])) == 0',
         "Writes to the API server fail.",
         "Writes of {{ $labels.resource }} keep failing. The log has the API server's answer.",
     ),

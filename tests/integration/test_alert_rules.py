@@ -55,6 +55,8 @@ FAULTS = [
     ("FerroLBTwoNodesAnswer", {announced("n2"): "1x20"}),
     ("FerroLBAddressClaimed", {CLAIMS: "0+1x20"}),
     ("FerroLBAddressFlaps", {MOVES: "0+1x20"}),
+    ("FerroLBAddressFlaps", {MOVES.replace("}", f',pod="n{n}"}}'): "0+1x4 4x15" for n in range(3)}),
+    ("FerroLBWritesFail", {ERRORS: "0+1x20", ERRORS.replace("error", "ok"): "0+9x20"}),
     ("FerroLBGossipSplit", {N1.replace("n1", "n3"): "2x20", N1.replace("n1", "n4"): "2x20"}),
     ("FerroLBSpeakerLacksAPI", {NO_API: "1x20"}),
     (
@@ -79,6 +81,15 @@ HARMLESS = {
     "update of speakers": {CLAIMS: "0x5 1x15", MOVES: "1 3 5x18", N1: "2 1 2x18"},
     "new Service": {PENDING: "0 1 0x18", SILENT: "0 1 1 0x17"},
     "restart of the API server": {NO_API: "_ 1 1 stale"},
+    "a Pod is evicted from node to node": {
+        MOVES.replace("}", f',pod="n{n}"}}'): f"0x{2 * n} 1 1 2x{18 - 2 * n}" for n in range(1, 8)
+    },
+    "API servers reboot in turn": {ERRORS: "0 1x3 2x3 3x3 4x7"},
+    "control-plane nodes reboot in turn": {
+        'ferrolb_vip_absent_peers{pod="n3"}': "0 1 1 1 0 1 1 1 0x12",
+        'ferrolb_vip_ready{pod="n1"}': "1 stale _ _ 0 1x15",
+        'ferrolb_vip_ready{pod="n2"}': "1x4 stale _ _ 0 1x11",
+    },
     "busy API": {ERRORS: "0 1x19", ERRORS.replace("error", "conflict"): "0+9x20"},
 }
 

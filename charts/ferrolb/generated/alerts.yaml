@@ -118,7 +118,7 @@ addressClaimed:
     description: Another host keeps claiming {{ $labels.ip }}. The Service's events name its MAC address.
 addressFlaps:
   alert: FerroLBAddressFlaps
-  expr: sum by (namespace, ip) (increase(ferrolb_layer2_address_moves_total[1h])) > 10
+  expr: sum by (namespace, ip) (increase(ferrolb_layer2_address_moves_total[1h])) > 10 and max by (namespace, ip) (increase(ferrolb_layer2_address_moves_total[1h])) > 3.5
   for: 0m
   labels:
     severity: warning
@@ -154,7 +154,7 @@ speakerLacksAPI:
     description: The speaker on {{ $labels.member }} follows no change. Check its log, its credentials and the node's way to the API server.
 vipDegraded:
   alert: FerroLBVipDegraded
-  expr: max by (namespace, ip) (ferrolb_vip_held) == 0 or min by (namespace, ip) (ferrolb_vip_ready) == 0 or max by (namespace, ip) (ferrolb_vip_absent_peers) > 0
+  expr: max by (namespace, ip) (ferrolb_vip_held) == 0 or min by (namespace, ip) (ferrolb_vip_ready) == 0 or max by (namespace, ip) (min_over_time(ferrolb_vip_absent_peers[90s])) > 0
   for: 5m
   labels:
     severity: warning
@@ -172,7 +172,7 @@ vipCertificateExpires:
     description: Renew the certificates of the control-plane node {{ $labels.instance }}.
 writesFail:
   alert: FerroLBWritesFail
-  expr: sum by (namespace, resource) (rate(ferrolb_api_writes_total{outcome="error"}[5m])) > 0
+  expr: sum by (namespace, resource) (rate(ferrolb_api_writes_total{outcome="error"}[5m])) > 0 unless sum by (namespace, resource) (rate(ferrolb_api_writes_total{outcome="error"}[2m])) == 0
   for: 10m
   labels:
     severity: warning

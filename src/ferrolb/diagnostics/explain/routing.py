@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import (
     Advertise,
@@ -22,7 +22,13 @@ from ferrolb.diagnostics.explain import exclusions, kubectl
 from ferrolb.diagnostics.explain.catalogue import Finding, of_answers, of_bgp, of_events, of_nodes
 from ferrolb.diagnostics.explain.configuration import advertisements_for, invalid, misplaced
 from ferrolb.diagnostics.explain.events import newest_event
-from ferrolb.diagnostics.explain.finding import Announcement, by_nodes, group_by_nodes, on_nodes
+from ferrolb.diagnostics.explain.finding import (
+    Announcement,
+    age_s,
+    by_nodes,
+    group_by_nodes,
+    on_nodes,
+)
 from ferrolb.diagnostics.explain.forwarding import not_serving
 from ferrolb.diagnostics.explain.programs import not_reported
 from ferrolb.diagnostics.explain.segment import starting
@@ -37,12 +43,23 @@ from ferrolb.model import (
     Route,
     text_at,
 )
+from ferrolb.protocols.bgp import RESTART_TIME_S
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
     from ferrolb.decisions.announce import RouteContest
     from ferrolb.diagnostics.snapshot import Decisions
+
+_POD_STATES_OF_ROLLOUT: Final = (
+    "",
+    "Completed",
+    "Succeeded",
+    "Pending",
+    "PodInitializing",
+    "ContainerCreating",
+)
+"""The values of a Pod's `problem` while it is replaced without trouble."""
 
 
 class Routing:
@@ -61,20 +78,59 @@ class Routing:
         decisions = self._decisions
         excluded: dict[NodeName, Finding] = {}
         states: dict[NodeName, list[Finding]] = {}
+        restarting: list[NodeName] = []
         for node in sorted(self._snapshot.nodes):
             decision = self._contest.decide(node, decisions.bgp(node))
+            if isinstance(decision, Advertise) and self._restarts_gracefully(node, decision):
+                restarting.append(node)
             if isinstance(decision, Withhold):
                 excluded[node] = self._exclusion_finding(node, decision.reason)
             elif obstacle := exclusions.node_obstacle(decisions, node):
                 excluded[node] = obstacle
             else:
                 states[node] = self._sessions(node, decision)
-        if not states:
-            return Announcement(
+        if states:
+            found = self._compare(states, excluded)
+        else:
+            found = Announcement(
                 problem=exclusions.no_node(decisions, excluded, self._endpoints.nodes),
                 is_ruled_out=True,
             )
-        return self._compare(states, excluded)
+        if restarting and not found.nodes:
+            problem = of_answers.ROUTES_MAY_BE_KEPT(node=restarting, seconds=RESTART_TIME_S)
+            return Announcement(problem=problem, causes=found.causes)
+        return found
+
+    def _restarts_gracefully(self, node: NodeName, decision: Advertise) -> bool:
+        """Return whether a router may still have the routes of a node's previous speaker.
+
+        No object shows that: a speaker's statuses go with its Pod.
+        """
+        if not self._is_speaker_replaced(node):
+            return False
+        peers = {peer.name: peer for peer in self._decisions.bgp(node).peers}
+        sessions = (
+            session_of(self._decisions, node, name)
+            for name in deliver(decision, peers, lambda _peer, _route: None).peers
+            if peers[name].is_graceful_restart
+        )
+        return any(
+            session is None
+            or not (session.failure or session.lacks_restart or session.missing_families)
+            for session in sessions
+        )
+
+    def _is_speaker_replaced(self, name: NodeName) -> bool:
+        """Return whether a speaker's Pod has just ended or begun, on a node that stays up."""
+        node = self._snapshot.nodes[name]
+        if node.is_cordoned or node.is_in_maintenance or not node.is_ready:
+            return False
+        pod = self._snapshot.installation.speakers.get(name)
+        if pod is None or pod.problem not in _POD_STATES_OF_ROLLOUT:
+            return False
+        since_s = age_s(self._snapshot, pod.replaced_at)
+        is_recent = since_s is not None and since_s < RESTART_TIME_S
+        return is_recent and name not in self._decisions.gaps.dead
 
     def _compare(
         self, states: dict[NodeName, list[Finding]], excluded: dict[NodeName, Finding]

@@ -62,6 +62,8 @@ class ProgramPod:
     last_exit: str = ""
     """How its container last ended, such as `OOMKilled, exit code 137`."""
     restarts: int = 0
+    replaced_at: str = ""
+    """Its `deletionTimestamp`, or else its `creationTimestamp`."""
     account: str = ""
     tolerates_control_plane: bool = False
     flags: Mapping[str, str] | None = None
@@ -132,6 +134,8 @@ def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:
         message="" if is_running else _message(pod, statuses, failed),
         last_exit=next(filter(None, map(_last_exit, own or statuses)), ""),
         restarts=sum(count for count in counts if isinstance(count, int)),
+        replaced_at=text_at(pod, "metadata", "deletionTimestamp")
+        or text_at(pod, "metadata", "creationTimestamp"),
         account=text_at(pod, "spec", "serviceAccountName"),
         tolerates_control_plane=any(
             text_at(toleration, "key") in ("", CONTROL_PLANE_TAINT)

@@ -69,6 +69,12 @@ ROUTES_UNKNOWN = NOT_READABLE.variant(
     concerns=(Kind.NODE,),
     wants_logs=True,
 )
+ROUTES_MAY_BE_KEPT = NOT_READABLE.variant(
+    "the speaker on {node:some} is being replaced; with graceful restart, routers keep its "
+    "earlier routes for up to {seconds} s",
+    "ask again when the speaker is ready",
+    concerns=(Kind.NODE,),
+)
 SESSION_UNKNOWN = NOT_READABLE.variant(
     "the state of the session with {router} is not known; this speaker does not publish it"
 )

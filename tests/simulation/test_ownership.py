@@ -121,7 +121,7 @@ def test_a_node_that_shuts_down_gets_no_grace():
     world.strike(owner, "stopped")
     world.run(5)
     assert world.moves == []
-    owner.is_cordoned = True
+    world.strike(owner, "cordoned")
     assert time_to_move(world, ip, within_s=1.0) < 0.6
 
 

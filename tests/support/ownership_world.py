@@ -92,6 +92,7 @@ class World(Fabric):
         self.services = [
             make_service(f"s{n}", status=g, local=setup.is_local) for n, g in enumerate(groups)
         ]
+        self.with_cordon_flag = frozenset([*self.nodes][: setup.cordon_flags])
         self.actions = None
         """A list here collects what the machines ask for."""
         self.routed_pools = frozenset()
@@ -157,7 +158,13 @@ class World(Fabric):
 
     def on_api_changed(self):
         every = self.nodes.values()
-        nodes = [make_node(node.name, resting=bool(node.maintenance)) for node in every]
+        nodes = [
+            replace(
+                make_node(node.name, resting=bool(node.maintenance)),
+                is_cordoned=bool(node.cordoned),
+            )
+            for node in every
+        ]
         view = make_view(ad(), nodes=nodes, pools=POOLS)
         annotated = replace(view.advertisements["pool"][0], **ANNOTATIONS[self.setup.annotation])
         view = replace(
@@ -175,6 +182,8 @@ class World(Fabric):
             group = frozenset(ips).union(*(groups.get(ip, ()) for ip in ips))
             groups |= dict.fromkeys(sorted(group, key=int), group)
         endpoints = ends(*(node.name for node in every if not node.no_endpoint))
+        if ending := endpoints.nodes & {node.name for node in every if node.terminating}:
+            endpoints = replace(endpoints, terminating=ending, unready=ending, is_draining=True)
         self.api = Api(view, endpoints, parts, groups)
         for process in self.processes:
             self.after(self.random.uniform(0.001, 0.05), self.update_view, process)
@@ -315,7 +324,7 @@ class World(Fabric):
 
     def _on_struck(self, node, effect):
         process = node.process
-        if effect in {"no_endpoint", "maintenance"}:
+        if effect in {"no_endpoint", "terminating", "maintenance", "cordoned"}:
             self.on_api_changed()
         elif effect in {"down", "stopped"}:
             if process:

@@ -27,7 +27,7 @@ from itertools import count
 
 from tests.support import ownership_pairs, vip_world
 from tests.support.ownership import planted, stored
-from tests.support.ownership.generator import story_at
+from tests.support.ownership.generator import night_at, story_at
 from tests.support.ownership.judge import Trial, faults_of
 from tests.support.ownership.run import WARM_UP_S, total
 from tests.support.ownership.shrinker import shrink
@@ -51,8 +51,8 @@ def _shrunk(story, fault):
     return f'{fault}: make soak STORY="{shrink(story, fault)}"'
 
 
-def _try_story(seed, report):
-    story = story_at(seed)
+def _try_story(generate, seed, report):
+    story = generate(seed)
     if report:
         _show(story)
     return [_shrunk(story, fault) for fault in faults_of(story)]
@@ -95,7 +95,8 @@ def _try_pair(program, seed, report):
 
 
 PROGRAMS = {
-    "stories": _try_story,
+    "stories": partial(_try_story, story_at),
+    "nights": partial(_try_story, lambda seed: night_at(seed, faults=seed % 3)),
     "speaker": partial(_try_pair, ownership_pairs),
     "vip": partial(_try_pair, vip_world),
 }

@@ -20,6 +20,8 @@ EFFECTS = {
     "off": "down",
     "no-endpoint": "no_endpoint",
     "maintenance": "maintenance",
+    "cordon": "cordoned",
+    "terminating": "terminating",
     "no-ndp": "no_ndp",
     "no-rules": "no_rules",
     "no-forwarding": "no_forwarding",

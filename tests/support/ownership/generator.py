@@ -70,6 +70,11 @@ def story_at(seed, *, events=None, nodes=None):
     return _Author(seed, nodes).story(events)
 
 
+def night_at(seed, *, faults=0):
+    """Return a story of drains, reboots and scaling, which so many other events disturb."""
+    return _Author(seed, None).night(faults)
+
+
 class _Author:
     def __init__(self, seed, nodes):
         self.random = random = Random(seed)
@@ -100,6 +105,39 @@ class _Author:
         if self.chance(0.08) and not events:  # a congested network widens every race
             steps.append(Step("delay", ("udp", "all", "all"), 0.0, 8))
         return Story(setup, tuple(sorted(steps, key=lambda step: step.at)))
+
+    def night(self, faults):
+        random, steps = self.random, [Step("clients")]
+        steps += (Step("service", self.new_service()) for _ in range(random.choice((1, 2))))
+        if self.chance(0.5):
+            steps.append(Step("annotate", self.annotation()))
+        at = 0.0
+        for name in random.sample(self.names, min(3, len(self.names))):
+            work = random.choice((self.reboot, self.reboot, self.scale))(name, at)
+            steps += work
+            at = max(step.end for step in work) + random.choice((0.5, 3))
+        edges = [edge for step in steps if step.at >= 0 for edge in (step.at, step.end)]
+        for kind in random.choices([*KINDS], k=faults):
+            near = round(random.choice(edges) + random.choice(NEAR_S), 2)
+            steps.append(self.event(kind, max(0.0, near)))
+        flags = random.choice((0, len(self.names) - 1, len(self.names)))
+        setup = replace(self.setup(), cordon_flags=flags)
+        return Story(setup, tuple(sorted(steps, key=lambda step: step.at)))
+
+    def reboot(self, name, at):
+        """Cordon, drain, reboot and uncordon a node. With `off`, its network stops first."""
+        steps = [
+            Step("cordon", (name,), at, 14),
+            Step(self.random.choice(("shutdown", "shutdown", "off")), (name,), at + 4, 7),
+        ]
+        is_daemon_set = self.chance(0.25)
+        return steps if is_daemon_set else [*steps, *self.scale(name, at + 0.5, seconds=14)]
+
+    def scale(self, name, at, seconds=5):
+        """Take a node's Pod away, perhaps after a preStop, and give it a new one."""
+        pre_stop_s = self.random.choice((0, 2))
+        gone = Step("no-endpoint", (name,), at + pre_stop_s, seconds - pre_stop_s)
+        return [Step("terminating", (name,), at, seconds), gone] if pre_stop_s else [gone]
 
     def events(self):
         random, weights = self.random, [weight for weight, _ in KINDS.values()]

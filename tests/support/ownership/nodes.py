@@ -49,6 +49,8 @@ class Setup:
     protocol: int = PROTOCOL
     always_checks: bool = False
     """Whether speakers of an older protocol have the forwarding check too, unlike real ones."""
+    cordon_flags: int = 0
+    """How many speakers, from the first, have `--cordon-is-maintenance`."""
     failover_s: float = 0.3
     grace_s: float = 60.0
     seed: int = 0
@@ -65,7 +67,7 @@ class Node:
     protocol: int = PROTOCOL
     has_second_card: bool = False
     answers_echoes: bool = True
-    is_cordoned: bool = False
+    cordoned: set = field(default_factory=set)
     down: set = field(default_factory=set)
     """It is off."""
     cut: set = field(default_factory=set)
@@ -89,6 +91,8 @@ class Node:
     paused: set = field(default_factory=set)
     stopped: set = field(default_factory=set)
     no_endpoint: set = field(default_factory=set)
+    terminating: set = field(default_factory=set)
+    """Its Pod is being evicted, and still serves."""
     maintenance: set = field(default_factory=set)
     arp_times: deque = field(default_factory=lambda: deque(maxlen=64))
     most_arp: int = 0

@@ -247,7 +247,7 @@ class Process:
                     self.machine.nodes.on_ended(name, now=self.world.now)
                 if self.is_present(name):
                     continue
-                if has_ended and node.is_cordoned:
+                if has_ended and node.cordoned:
                     self.machine.nodes.on_going_down(name, "its Node is cordoned")
                 else:
                     self._check_kubelet(name)
@@ -377,6 +377,8 @@ class Process:
         failed = {name: cards for name in self.members if (cards := self.failures.get(name))}
         fitness = Fitness(failed=failed, starting=self._starting())
         rules = api.view.rules & ~Rules.SERVING
+        if self.members and self.members.keys() <= self.world.with_cordon_flag:
+            rules |= Rules.CORDONS
         if self.all_know_serving:
             rules |= Rules.SERVING
             told = self.findings.keys() & self.members.keys()

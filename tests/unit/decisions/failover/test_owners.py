@@ -81,7 +81,7 @@ def test_only_a_client_that_retries_in_vain_ends_the_grace(pause_s, moves):
 @pytest.mark.rule("C-12")
 def test_a_speaker_that_stops_on_a_cordoned_node_hands_over_and_ends_at_once():
     world, ip, (owner, _) = started(nodes=2, network=Network.ISOLATED)
-    owner.is_cordoned = True
+    world.strike(owner, "cordoned")
     world.restart_speaker(owner, 60)
     assert time_to_move(world, ip, within_s=0.1) < 0.02
     assert owner.process is None

@@ -54,6 +54,8 @@ class MemoryApi:
 
     def __init__(self):
         self.event_messages = set()
+        self.warnings = set()
+        """The reasons of all Warning events."""
         self.writes = Counter()
         """The programs' requests that write, by plural."""
         self.objects = defaultdict(dict)
@@ -114,6 +116,8 @@ class MemoryApi:
         self.writes[plural] += 1
         if plural == "events":
             self.event_messages.add(body["message"])
+            if body["type"] == "Warning":
+                self.warnings.add(body["reason"])
             return b"{}"
         return self.put(plural, merge(body, {"metadata": {"namespace": namespace}}))
 

@@ -16,14 +16,14 @@ DEAD_S = 4.0
 
 
 @asynccontextmanager
-async def fast_cluster(nodes, objects, **gossip):
+async def fast_cluster(nodes, objects, *, forwarding_check=CheckMode.OFF, **gossip):
     """Yield a cluster whose Services have their addresses. No speaker runs yet."""
     async with asyncio.TaskGroup() as group:
         cluster = MemoryCluster(
             group,
             has_gossip=True,
             profile=FailoverProfile.FAST,
-            forwarding_check=CheckMode.OFF,
+            forwarding_check=forwarding_check,
             **gossip,
         )
         for obj in (*map(node, nodes), *objects):

@@ -47,7 +47,7 @@ class MemoryCluster:
 
     def start_controller(self):
         options = ControllerOptions(**self._common, leader_elect=False)
-        program = _Controller(self.api, options, Rights(Program.CONTROLLER))
+        self.controller = program = _Controller(self.api, options, Rights(Program.CONTROLLER))
         self.tasks["controller"] = self._group.create_task(program.run())
 
     def start_speaker(self, node, **more):

@@ -11,6 +11,7 @@ from tests.fakes.memory_segment import replace_sockets_with_segment
 from tests.support.cluster import service
 
 from ferrolb.platform.telemetry import render
+from ferrolb.protocols.bgp import State
 
 
 class Kernels:
@@ -18,6 +19,7 @@ class Kernels:
 
     def __init__(self, monkeypatch):
         self.silent = set()
+        self.without_proxy = set()
         self.passing = {}
         """By node, where its kernel sends the packets of connections that it does not know."""
         self.pod_delay_s = lambda _ip, _port: 0.0
@@ -54,8 +56,21 @@ class Kernels:
             "speaker.connections.component.PassingRules": Rules,
             "speaker.connections.component.count_connections": _no_connections,
             "speaker.forwarding.rollouts.is_listening": self._ask_pod,
+            "speaker.forwarding.component.SynProbes": _UnansweredProbes,
+            "speaker.forwarding.component.forwards_ipv4": lambda _: True,
+            "speaker.forwarding.component.forwards_ipv6": lambda _: True,
+            "speaker.node_health.find_proxy": self._find_proxy,
+            "speaker.node_health.is_proxy_alive": self._has_proxy,
+            "speaker.node_health.is_proxy_healthy": self._has_proxy,
+            "protocols.bgp.Peer.state": State.ESTABLISHED,  # the router in memory sends no OPEN
         }.items():
             monkeypatch.setattr(f"ferrolb.{name}", fake)
+
+    async def _has_proxy(self, *_, **__):
+        return HOST.get()[1] not in self.without_proxy
+
+    async def _find_proxy(self, hosts):
+        return hosts[0] if await self._has_proxy() else None
 
     async def _ask_node(self, ip, _port):
         return await asyncio.sleep(0.3) if ip.packed[-1] in self.silent else False
@@ -64,6 +79,19 @@ class Kernels:
         delay_s = self.pod_delay_s(ip, port)
         await asyncio.sleep(min(delay_s, limit_s))
         return True if delay_s < limit_s else None
+
+
+class _UnansweredProbes:
+    """They never pass, so the forwarding check goes by each node's own signs."""
+
+    def send(self, _number, _syn):
+        pass
+
+    def end_round(self):
+        return {}
+
+    def close(self):
+        pass
 
 
 class _NumberedLinks(Links):

@@ -4,7 +4,7 @@ import re
 import subprocess
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -16,6 +16,8 @@ from tests.support.cluster import free_port, wait_until
 
 MONITORING: Final = Path(__file__).parents[2] / "deploy" / "monitoring"
 RULES: Final = yaml.safe_load((MONITORING / "rules.yaml").read_text())["groups"][0]["rules"]
+
+_SAMPLE: Final = re.compile(r"^(\w+)(?:\{(.*)\})? (\S+)$", re.MULTILINE)
 
 Targets = Mapping[str, Callable[[], str]]
 """By name of a Pod, a function that returns its metrics; "" if the program does not answer."""
@@ -79,14 +81,42 @@ def lasting_alerts(folder: Path, metrics: Mapping[str, str]) -> set[str]:
     """Return the alerts after 20 minutes with these metrics by Pod, if each error recurs."""
     series = []
     for pod, text in metrics.items():
-        for name, labels, value in re.findall(r"^(\w+)(?:\{(.*)\})? (\S+)$", text, re.MULTILINE):
+        for name, labels, value in _SAMPLE.findall(text):
             step = value if "error" in name + labels else 0
             selector = f'{name}{{namespace="lb",pod="{pod}",{labels}}}'
             series.append({"series": selector, "values": f"{value}+{step}x20"})
-    no_alert = {"expr": "ALERTS", "eval_time": "20m", "exp_samples": []}
-    test = {"interval": "1m", "input_series": series, "promql_expr_test": [no_alert]}
+    return _alerts(folder, series, "ALERTS", step_s=60, end_s=1200)
+
+
+def fired_alerts(folder: Path, scrapes: Sequence[Mapping[str, str]], *, step_s: int) -> set[str]:
+    """Return the alerts that ever fire. Each step has the metrics of the Pods scraped in it.
+
+    The metrics of a Pod that does not answer are "".
+    """
+    used = set(re.findall(r"\w+", " ".join(rule["expr"] for rule in RULES)))
+    values: dict[tuple[str, str], dict[int, str]] = {}
+    for step, metrics in enumerate(scrapes):
+        for pod, text in metrics.items():
+            for name, labels, value in _SAMPLE.findall(text):
+                if name in used:
+                    selector = f'{name}{{namespace="lb",pod="{pod}",{labels}}}'
+                    values.setdefault((pod, selector), {})[step] = value
+    series = []
+    for (pod, selector), seen in values.items():
+        words = (seen.get(step, "stale") if pod in one else "_" for step, one in enumerate(scrapes))
+        series.append({"series": selector, "values": " ".join(words)})
+    query = 'max_over_time(ALERTS{alertstate="firing"}[1d])'
+    return _alerts(folder, series, query, step_s=step_s, end_s=step_s * len(scrapes))
+
+
+def _alerts(
+    folder: Path, series: list[dict[str, str]], query: str, *, step_s: int, end_s: int
+) -> set[str]:
+    no_alert = {"expr": query, "eval_time": f"{end_s}s", "exp_samples": []}
+    test = {"interval": f"{step_s}s", "input_series": series, "promql_expr_test": [no_alert]}
+    rules = {"rule_files": [f"{MONITORING}/rules.yaml"], "evaluation_interval": f"{step_s}s"}
     file = folder / "alerts.yaml"
-    file.write_text(yaml.safe_dump({"rule_files": [f"{MONITORING}/rules.yaml"], "tests": [test]}))
+    file.write_text(yaml.safe_dump(rules | {"tests": [test]}))
     argv = ["promtool", "test", "rules", file]
     done = subprocess.run(argv, capture_output=True, text=True, check=False)
     found = set(re.findall(r'alertname="(\w+)"', done.stdout + done.stderr))

@@ -48,6 +48,9 @@ if TYPE_CHECKING:
 SIGNS_S: Final = 1.9
 """The least time between two readings of the sysctls and routes, while no node has a fault."""
 
+SHUTDOWN_S: Final = 60.0
+"""A cordoned node's fault gets no Warning for so long: a shutdown may stop the speaker last."""
+
 BURST: Final = 16
 BURST_S: Final = 0.002
 """Queries pause after so many for so long. Meanwhile resets empty the Pods' queues of SYNs."""
@@ -86,6 +89,8 @@ class Forwarding:
         self._signs_at = -inf
         self._unanswered: set[HostQuery] = set()
         self._published = self._check.findings
+        self._faulty_since: dict[NodeName, float] = {}
+        self._is_warning_delayed = False
         self.relayed: list[tuple[NodeName, Fault]] = []
         """The faults of other nodes that this speaker writes to the API server."""
         failover.report_replies(lambda name, ip: self._unanswered.discard(HostQuery(name, ip)))
@@ -209,14 +214,24 @@ class Forwarding:
             self._published = findings
             self._fitness.set_findings(findings)
             self._warn()
+        elif self._is_warning_delayed:
+            self._warn()
 
     def _warn(self) -> None:
         """Keep a Warning on each Node whose confirmed fault this speaker reports."""
         own = ((self._shared.node, fault) for fault in self._published.faults if fault.is_confirmed)
+        faults = (*own, *self.relayed)
+        now = self._shared.now()
+        self._faulty_since = {name: self._faulty_since.get(name, now) for name, _ in faults}
+        self._is_warning_delayed = False
         events = []
-        for name, fault in (*own, *self.relayed):
+        for name, fault in faults:
             node = self._shared.watches.nodes.get(("", name))
-            if node is not None:
+            if node is None:
+                continue
+            if node.is_cordoned and now < self._faulty_since[name] + SHUTDOWN_S:
+                self._is_warning_delayed = True
+            else:
                 events.append((node_subject(node), not_serving(name, fault)))
         for note in self._shared.recorder.keep_all(self, events):
             get_logger().warning("a node does not serve", message=note.message)

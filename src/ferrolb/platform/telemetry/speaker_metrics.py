@@ -151,9 +151,9 @@ class SpeakerMetrics:
         """Count a gratuitous ARP frame or an unsolicited Neighbor Advertisement."""
         self._cell(ip).gratuitous += 1
 
-    def claimed(self, ip: IPAddress) -> None:
-        """Count an ARP or NDP frame in which another host claims an address announced here."""
-        self._cell(ip).claims += 1
+    def claimed(self, ip: IPAddress, count: int = 1) -> None:
+        """Count ARP or NDP frames in which another host claims an address announced here."""
+        self._cell(ip).claims += count
 
     def frame_dropped(self, reason: str) -> None:
         """Count an unanswered ARP or NDP frame; `reason` must come from a small fixed set."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.telemetry import get_logger
@@ -47,6 +48,7 @@ class FrameObserver:
         self._metrics = metrics
         self._claimed = claimed
         self._is_announced = is_announced
+        self._waiting_claims: Counter[IPAddress] = Counter()
         self._reported: set[IPAddress] = set()
         self.request_received = metrics.request_received
         self.answered = metrics.answered
@@ -80,12 +82,15 @@ class FrameObserver:
 
     def claimed(self, ip: IPAddress, mac: MacAddress) -> None:
         """Count another host's claim and warn of it once, unless the address is moving there."""
-        asyncio.get_running_loop().call_later(SUCCESSION_S, self._report_claim, ip, mac)
+        if ip not in self._waiting_claims:  # a flood of frames must not become one of timers
+            asyncio.get_running_loop().call_later(SUCCESSION_S, self._report_claims, ip, mac)
+        self._waiting_claims[ip] += 1
 
-    def _report_claim(self, ip: IPAddress, mac: MacAddress) -> None:
+    def _report_claims(self, ip: IPAddress, mac: MacAddress) -> None:
+        count = self._waiting_claims.pop(ip)
         if not self._is_announced(ip):
             return
-        self._metrics.claimed(ip)
+        self._metrics.claimed(ip, count)
         if ip not in self._reported and len(self._reported) < MAX_REPORTED:
             self._reported.add(ip)
             get_logger().warning(

@@ -98,6 +98,8 @@ class Frames(FrameDriver):
 class Membership:
     """Every member knows all others, and their news, at once."""
 
+    has_older_members = True  # as without a key
+
     def __init__(self, _settings, *, name, address, meta, **_):
         self.address, self.drivers = address, HOST.get()[0].gossip
         self.drops = {}

@@ -178,7 +178,7 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     "--ml-peers-prefer",
     is_flag=True,
     help="Assume that all speakers support preferredNodeSelectors. Needed beside FerroLB's first "
-    "release, or a MetalLB newer than 0.16.1.",
+    "release, or MetalLB 0.16.2 without a memberlist secret.",
 )
 @click.option(
     "--failover-profile",

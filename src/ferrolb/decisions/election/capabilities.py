@@ -110,7 +110,7 @@ _RULES_BY_PROTOCOL: Final = {
 def common_rules(speakers: Collection[bytes], *, peers_prefer: bool = False) -> Rules:
     """Return the rules of a cluster whose speakers have this gossip metadata.
 
-    `peers_prefer` is the user's word that MetalLB's speakers are newer than 0.16.1.
+    `peers_prefer` says that MetalLB's speakers are newer than 0.16.1: by their key, or by a flag.
     """
     if not speakers:
         return RULES_WITHOUT_GOSSIP

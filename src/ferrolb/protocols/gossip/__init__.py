@@ -27,7 +27,14 @@ from __future__ import annotations
 
 from ferrolb.protocols.gossip.constants import INCOMING_STREAMS_MAX, DropReason
 from ferrolb.protocols.gossip.errors import GossipError, KeyringError, SettingsError
-from ferrolb.protocols.gossip.keyring import KEY_BYTES, OLD_KEY_BYTES, Aead, Keyring, derive_key
+from ferrolb.protocols.gossip.keyring import (
+    KEY_BYTES,
+    OLD_KEY_BYTES,
+    Aead,
+    Keyring,
+    derive_key,
+    hashed_key,
+)
 from ferrolb.protocols.gossip.membership import Membership
 from ferrolb.protocols.gossip.port_check import Transport
 from ferrolb.protocols.gossip.settings import LAN, WAN, GossipSettings, parse_settings
@@ -36,6 +43,7 @@ from ferrolb.protocols.gossip.values import (
     Datagram,
     DeathDenied,
     Event,
+    ForeignKeysChanged,
     JoinFailed,
     JoinFailure,
     JoinSucceeded,
@@ -69,6 +77,7 @@ __all__ = [
     "DeathDenied",
     "DropReason",
     "Event",
+    "ForeignKeysChanged",
     "GossipError",
     "GossipSettings",
     "JoinFailed",
@@ -96,5 +105,6 @@ __all__ = [
     "Transport",
     "UserMessage",
     "derive_key",
+    "hashed_key",
     "parse_settings",
 ]

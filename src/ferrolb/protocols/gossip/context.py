@@ -9,6 +9,7 @@ from ferrolb.model.deadlines import DueQueue
 from ferrolb.protocols.gossip.broadcasts import Broadcasts
 from ferrolb.protocols.gossip.constants import SEQUENCE_MODULUS, DropReason
 from ferrolb.protocols.gossip.outbox import Outbox
+from ferrolb.protocols.gossip.peer_keys import PeerKeys
 
 if TYPE_CHECKING:
     from ferrolb.model import NodeName
@@ -35,6 +36,7 @@ class Context:
         self.name = name
         self.address = address
         self.keyring = keyring
+        self.keys = PeerKeys(keyring)
         self.random = random
         self.meta = meta
         # all of the machine in one place, so that a driver needs one; `set_timer` puts them in

@@ -46,7 +46,7 @@ class Aead(Protocol):
 
 
 def derive_key(secret: bytes, size: int = KEY_BYTES) -> bytes:
-    """Return the key that MetalLB's speakers make of the content of the secret's file.
+    """Return the key that MetalLB up to 0.16.1 makes of the content of the secret's file.
 
     It is the start of the content followed by a constant (the SHA-256 of nothing): the strength
     of the key is the strength of the secret. Fixed by compatibility.
@@ -59,6 +59,11 @@ def derive_key(secret: bytes, size: int = KEY_BYTES) -> bytes:
     return (secret + hashlib.sha256().digest())[:size]
 
 
+def hashed_key(secret: bytes) -> bytes:
+    """Return the key that MetalLB makes of the secret since 0.16.2."""
+    return hashlib.sha256(secret).digest()
+
+
 class Keyring:
     """The gossip's encryption keys: the first encrypts, and all are tried for decrypting."""
 
@@ -68,8 +73,11 @@ class Keyring:
         *,
         aead: Callable[[bytes], Aead],
         nonce: Callable[[], bytes],
+        alternative: bytes | None = None,
     ) -> None:
         """Make a keyring; `nonce` returns 12 random bytes, never the same.
+
+        The `alternative` key decrypts too, and encrypts for the peers that have no other.
 
         Raises:
             KeyringError: no key, or a key that is not 16, 24 or 32 bytes long.
@@ -81,6 +89,9 @@ class Keyring:
                 raise KeyringError(f"a key has {len(key)} bytes, not 16, 24 or 32")
         self._aeads = tuple(aead(key) for key in keys)
         self._nonce = nonce
+        self.alternative: Keyring | None = None
+        if alternative is not None:
+            self.alternative = Keyring([alternative], aead=aead, nonce=nonce)
 
     def seal(self, data: bytes, aad: bytes) -> bytes:
         """Encrypt with the first key, as version 1: `OVERHEAD_BYTES` longer than `data`."""
@@ -88,7 +99,11 @@ class Keyring:
         return bytes([_UNPADDED]) + nonce + self._aeads[0].seal(nonce, data, aad)
 
     def open(self, data: bytes, aad: bytes) -> bytes:
-        """Decrypt a gossip message, trying each key.
+        """Return the plain text that `unseal` finds."""
+        return self.unseal(data, aad)[0]
+
+    def unseal(self, data: bytes, aad: bytes) -> tuple[bytes, Keyring]:
+        """Decrypt a gossip message; also return what has opened it: this, or the alternative.
 
         Raises:
             MalformedError: no key fits, or the message is not encrypted.
@@ -99,7 +114,9 @@ class Keyring:
         for aead in self._aeads:
             plain = aead.open(nonce, sealed, aad)
             if plain is not None:
-                return _strip_padding(plain) if data[0] == _PADDED else plain
+                return (_strip_padding(plain) if data[0] == _PADDED else plain), self
+        if self.alternative is not None:
+            return self.alternative.unseal(data, aad)
         raise MalformedError(DropReason.UNDECRYPTABLE, "no key fits")
 
 

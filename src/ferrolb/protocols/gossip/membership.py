@@ -36,6 +36,7 @@ from ferrolb.protocols.gossip.urgent_broadcasts import UrgentBroadcasts
 from ferrolb.protocols.gossip.values import (
     Datagram,
     Event,
+    ForeignKeysChanged,
     LeaveDone,
     Member,
     MemberHeard,
@@ -116,6 +117,7 @@ class Membership:
         self._detector: FailureDetector | None = None
         self._lifelines: Lifelines | None = None
         self._suspects: frozenset[NodeName] = frozenset()
+        self._had_older_members = self.has_older_members
         self._gossip_phase = 0.0
 
     @property
@@ -185,6 +187,14 @@ class Membership:
     def members(self) -> tuple[Member, ...]:
         """The alive and suspect members, including this one, sorted by name."""
         return self._roster.members
+
+    @property
+    def has_older_members(self) -> bool | None:
+        """Whether a member without metadata may lack the keyring's alternative key.
+
+        None while there are such members and none has shown its key: usually for a round trip.
+        """
+        return self._context.keys.has_older_members
 
     @property
     def drops(self) -> Mapping[DropReason, int]:
@@ -275,13 +285,14 @@ class Membership:
 
     def on_datagram(self, data: bytes, source: SocketAddress, *, now: float) -> list[Event]:
         """Process a received datagram, even a malformed one, and return the events."""
-        content = self._decrypt(data)
+        content, keyring = self._decrypt(data)
         if content is not None:
             opened = OpenedDatagram(content)
             if opened.drops:
                 self._context.drops.update(opened.drops)
             for message in opened.messages:
                 self._on_message(message, source, now=now)
+            self._note_key(keyring, opened.messages, source=source, now=now)
         return self._finish_call(now=now)
 
     def on_deadline(self, *, now: float) -> list[Event]:
@@ -297,7 +308,7 @@ class Membership:
 
     def datagrams_to_send(self) -> list[Datagram]:
         """Return, once, the datagrams to be sent."""
-        return self._context.outbox.drain()
+        return self._context.outbox.drain(self._context.keys)
 
     def streams_to_open(self) -> list[StreamRequest]:
         """Return, once, the connections to be opened."""
@@ -338,17 +349,34 @@ class Membership:
         self._streams.on_closed(stream, now=now)
         return self._finish_call(now=now)
 
-    def _decrypt(self, data: bytes) -> bytes | None:
+    def _decrypt(self, data: bytes) -> tuple[bytes | None, Keyring | None]:
         context = self._context
         if context.keyring is None:
-            return data
+            return data, None
         try:
-            return context.keyring.open(data, b"")
+            return context.keyring.unseal(data, b"")
         except MalformedError as error:
             if not context.settings.verify_incoming:
-                return data
+                return data, None
             context.drops[error.reason] += 1
-            return None
+            return None, None
+
+    def _note_key(
+        self,
+        keyring: Keyring | None,
+        messages: Iterable[Message],
+        *,
+        source: SocketAddress,
+        now: float,
+    ) -> None:
+        """Note a datagram's key. Its messages come first, since they may introduce the sender."""
+        keys = self._context.keys
+        keys.on_used(source, keyring)
+        for message in messages:
+            if isinstance(message, Ping | IndirectPing):
+                asker = message.source or source
+                keys.on_used(asker, keyring)
+                keys.lend(asker, keyring, until=now + self._context.settings.probe_interval_s)
 
     def _on_message(self, message: Message, source: SocketAddress, *, now: float) -> None:
         match message:
@@ -488,7 +516,17 @@ class Membership:
             self._report_suspects(now=now)
         if self._lifelines is not None:
             self._lifelines.follow_members(now=now)
+        self._follow_keys(now=now)
         return context.take_events()
+
+    def _follow_keys(self, *, now: float) -> None:
+        self._context.keys.expire(now=now)
+        has_older_members = self.has_older_members
+        if has_older_members is None:
+            self._streams.ask_for_keys(now=now)
+        if has_older_members is not self._had_older_members:
+            self._had_older_members = has_older_members
+            self._context.tell(ForeignKeysChanged())
 
     def _report_suspects(self, *, now: float) -> None:
         """Emit an event if the set of members suspected to be dead has changed.

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ferrolb.protocols.gossip.broadcasts import Broadcasts
+    from ferrolb.protocols.gossip.peer_keys import PeerKeys
     from ferrolb.protocols.gossip.settings import GossipSettings
 
 _NO_AAD: Final = b""
@@ -33,10 +34,9 @@ class Outbox:
         self, settings: GossipSettings, keyring: Keyring | None, broadcasts: Broadcasts
     ) -> None:
         self._settings = settings
-        self._keyring = keyring if settings.verify_outgoing else None
         self._broadcasts = broadcasts
-        self._datagrams: list[Datagram] = []
-        sealing = OVERHEAD_BYTES if self._keyring is not None else 0
+        self._queued: list[tuple[SocketAddress, bytes]] = []
+        sealing = OVERHEAD_BYTES if keyring is not None and settings.verify_outgoing else 0
         self._room_bytes = settings.udp_buffer_size - COMPOUND_HEAD_BYTES - sealing
 
     @property
@@ -72,14 +72,17 @@ class Outbox:
 
     def send_uncompressed(self, to: SocketAddress, content: bytes) -> None:
         """Only encrypt and send: LZW in Python is too slow for frequent or urgent messages."""
-        if self._keyring is not None:
-            content = self._keyring.seal(content, _NO_AAD)
-        self._datagrams.append(Datagram(to, content))
+        self._queued.append((to, content))
 
-    def drain(self) -> list[Datagram]:
-        """Return the queued outgoing datagrams, and clear the queue."""
-        datagrams, self._datagrams = self._datagrams, []
-        return datagrams
+    def drain(self, keys: PeerKeys) -> list[Datagram]:
+        """Return the queued datagrams, each encrypted for its receiver, and clear the queue."""
+        queued, self._queued = self._queued, []
+        return [Datagram(to, self._seal(content, keys.keyring_for(to))) for to, content in queued]
+
+    def _seal(self, content: bytes, keyring: Keyring | None) -> bytes:
+        if keyring is None or not self._settings.verify_outgoing:
+            return content
+        return keyring.seal(content, _NO_AAD)
 
     def _gossip(self, room: int, limit: int) -> list[bytes]:
         messages = self._broadcasts.take(room, overhead_bytes=COMPOUND_PART_BYTES, limit=limit)

@@ -45,6 +45,8 @@ class StreamParser:
         self._extra_bytes = 0
         # once everything is there
         self._reading: Parts[StreamMessage] | None = None
+        self.opened_by: Keyring | None = None
+        """The keyring or its alternative, once it has decrypted the message."""
         self.is_busy = False
         """Whether parsing has paused; call `feed` with empty bytes to continue it."""
 
@@ -104,7 +106,8 @@ class StreamParser:
         self._needed = FRAME_HEAD_BYTES + length
         if len(self._buffer) < self._needed:
             return None
-        content = self._keyring.open(bytes(self._buffer[FRAME_HEAD_BYTES : self._needed]), head)
+        sealed = bytes(self._buffer[FRAME_HEAD_BYTES : self._needed])
+        content, self.opened_by = self._keyring.unseal(sealed, head)
         is_packed = content[:1] == bytes([MessageType.COMPRESS])
         return (
             _decompress_and_decode(Reader(content, 1)) if is_packed else decoding(Reader(content))

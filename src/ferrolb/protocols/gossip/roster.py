@@ -283,6 +283,7 @@ class Roster:
         has_left = dead.sender == dead.node
         self._change(node, MemberState.LEFT if has_left else MemberState.DEAD, now=now)
         if not is_own:
+            self._retire_key(node, now=now)
             self._context.tell(MemberLeft(node.member()))
 
     def on_suspicion_timeout(self, number: int, *, now: float, due: float) -> None:
@@ -368,6 +369,7 @@ class Roster:
         was_gone = node.state.is_gone
         old_meta = node.meta
         self._set_address(node, alive.address)
+        self._context.keys.on_alive(node.address, is_foreign=not alive.meta)
         node.meta = alive.meta
         node.versions = alive.versions
         node.incarnation = alive.incarnation
@@ -378,6 +380,17 @@ class Roster:
             self._context.tell(MemberJoined(node.member()))
         elif old_meta != node.meta:
             self._context.tell(MemberUpdated(node.member()))
+
+    def _retire_key(self, node: Node, *, now: float) -> None:
+        """Forget the key of a member that is gone; a dead one's when the gossip to it ends."""
+        if self._addresses[node.address] > 1 and self.has_live(node.address):
+            return  # it runs under another name
+        keys = self._context.keys
+        keyring = keys.keyring_for(node.address)
+        keys.on_gone(node.address)
+        if node.state is MemberState.DEAD:
+            until = now + self._context.settings.gossip_to_the_dead_time_s
+            keys.lend(node.address, keyring, until=until)
 
     def _set_address(self, node: Node, address: SocketAddress) -> None:
         if node.address != address:

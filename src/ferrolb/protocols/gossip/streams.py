@@ -1,6 +1,8 @@
 """The gossip's short TCP connections: each carries one push/pull, ping or user message.
 
-Each has at most one answer, and lives for a limited time.
+Each has at most one answer, and lives for a limited time. An answer has the key of its request.
+memberlist refuses an unreadable request with an error under its own key: if that is the other one
+of ours, the request is repeated with it.
 """
 
 from __future__ import annotations
@@ -50,6 +52,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from ferrolb.protocols.gossip.context import Context
+    from ferrolb.protocols.gossip.keyring import Keyring
     from ferrolb.protocols.gossip.roster import Roster
 
 
@@ -59,6 +62,8 @@ class _Purpose(Enum):
     SYNC = auto()
     PING = auto()
     USER = auto()
+    KEY = auto()
+    """A ping whose answer, even an error, shows the peer's key."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -66,6 +71,10 @@ class _Stream:
     purpose: _Purpose
     peer: SocketAddress
     parser: StreamParser
+    keyring: Keyring | None
+    """Encrypts what is written."""
+    deadline: float = 0.0
+    is_repeated: bool = False
     sequence: int = 0
     request: StreamMessage | None = None
     """The message to send once connected; None: send the member list as it is by then."""
@@ -164,6 +173,22 @@ class Streams:
         stream = self._open(_Purpose.PING, peer, ping, deadline=deadline)
         stream.sequence = ping.sequence
 
+    def ask_for_keys(self, *, now: float) -> None:
+        """Ping members whose key is unknown, `JOIN_CONCURRENCY` at a time."""
+        context = self._context
+        asking = sum(stream.purpose is _Purpose.KEY for stream in self._streams.values())
+        for _ in range(JOIN_CONCURRENCY - asking):
+            peer = context.keys.next_to_ask()
+            if peer is None:
+                return
+            ping = Ping(
+                sequence=context.next_sequence(),
+                node="",
+                source=context.address,
+                source_node=context.name,
+            )
+            self._open(_Purpose.KEY, peer, ping, deadline=now + context.settings.probe_interval_s)
+
     def send_user(self, peer: SocketAddress, data: bytes, *, now: float) -> None:
         """Send a user message, unless too many are under way."""
         sending = sum(stream.purpose is _Purpose.USER for stream in self._streams.values())
@@ -228,7 +253,7 @@ class Streams:
     def on_timeout(self, stream_id: StreamId, *, now: float) -> None:
         """Close a gossip TCP connection whose time limit has passed; a join that used it fails."""
         stream = self._streams[stream_id]
-        if stream.purpose not in (_Purpose.PING, _Purpose.USER):
+        if stream.purpose not in (_Purpose.PING, _Purpose.USER, _Purpose.KEY):
             self._drop(DropReason.STREAM_TIMEOUT)
         self._close(stream_id)
         self._fail_join(stream, JoinFailure.TIMEOUT, now=now)
@@ -269,10 +294,15 @@ class Streams:
             if stream.is_closed:
                 self.on_closed(stream_id, now=self._turns.now)
         elif stream.purpose is _Purpose.SERVE:
+            stream.keyring = stream.parser.opened_by or stream.keyring
             yield from self._serve(stream_id, stream, message)
         else:
             self._close(stream_id)
             yield from self._on_answer(stream, message)
+            has_refused = stream.is_repeated or isinstance(message, RemoteError)
+            self._context.keys.on_used(
+                stream.peer, stream.parser.opened_by, is_only_key=has_refused
+            )
 
     def _feed(self, stream_id: StreamId, stream: _Stream) -> StreamMessage | None:
         """Feed the unread bytes to the parser; None if the message is incomplete or invalid."""
@@ -293,6 +323,7 @@ class Streams:
             case PushPull():
                 yield from self._send_state(stream_id, is_join=message.is_join, close=True)
                 yield from self._merge(message)
+                self._note_callers_key(stream, message)
                 return
             case Ping() if message.node in ("", self._context.name):
                 ack = encode_stream_message(Ack(sequence=message.sequence))
@@ -309,8 +340,27 @@ class Streams:
                 self._drop(DropReason.UNEXPECTED)
         self._close(stream_id)
 
+    def _note_callers_key(self, stream: _Stream, state: PushPull) -> None:
+        """Note the key of the member that has sent its list, if its IP address identifies it."""
+        callers = {entry.address for entry in state.entries if entry.address.ip == stream.peer.ip}
+        if len(callers) == 1:
+            self._context.keys.on_used(callers.pop(), stream.parser.opened_by)
+
+    def _repeat(self, refused: _Stream) -> None:
+        stream = self._open(
+            refused.purpose, refused.peer, refused.request, deadline=refused.deadline
+        )
+        stream.sequence = refused.sequence
+        stream.keyring = refused.parser.opened_by
+        stream.is_repeated = True
+
     def _on_answer(self, stream: _Stream, message: StreamMessage) -> Parts[None]:
+        if stream.purpose is _Purpose.KEY:
+            return
+        has_other_key = stream.parser.opened_by not in (None, stream.keyring)
         match message:
+            case RemoteError() if has_other_key and not stream.is_repeated:
+                self._repeat(stream)
             case Ack() if stream.purpose is _Purpose.PING and message.sequence == stream.sequence:
                 if not self._take_ack(message.sequence):
                     self._acked.add(message.sequence)
@@ -373,7 +423,8 @@ class Streams:
         self._last_id += 1
         accepts_plain = not self._context.settings.verify_incoming
         parser = StreamParser(self._context.keyring, accepts_plain=accepts_plain)
-        return _Stream(purpose=purpose, peer=peer, parser=parser, request=request)
+        keyring = self._context.keys.keyring_for(peer)
+        return _Stream(purpose=purpose, peer=peer, parser=parser, keyring=keyring, request=request)
 
     def _register(self, stream: _Stream) -> StreamId:
         stream_id = StreamId(self._last_id)
@@ -389,6 +440,7 @@ class Streams:
         deadline: float,
     ) -> _Stream:
         stream = self._stream(purpose, peer, request)
+        stream.deadline = deadline
         stream_id = self._register(stream)
         self._context.set_timer(Timer(TimerKind.STREAM, stream_id), deadline)
         self._requests.append(StreamRequest(stream_id, peer))
@@ -396,10 +448,12 @@ class Streams:
 
     def _write(self, stream_id: StreamId, content: bytes, *, close: bool) -> None:
         settings = self._context.settings
+        stream = self._streams.get(stream_id)
+        keyring = self._context.keyring if stream is None else stream.keyring
         data = frame(
             content,
             compress=settings.has_compression and len(content) <= COMPRESS_MAX_BYTES,
-            keyring=self._context.keyring if settings.verify_outgoing else None,
+            keyring=keyring if settings.verify_outgoing else None,
         )
         self._writes.append(StreamWrite(stream_id, data, close))
         if close:

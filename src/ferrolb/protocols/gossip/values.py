@@ -205,6 +205,11 @@ class CrashRefuted:
     member: Member
 
 
+@dataclass(frozen=True, slots=True)
+class ForeignKeysChanged:
+    """`Membership.has_older_members` has changed."""
+
+
 Event: TypeAlias = (
     MemberJoined
     | MemberLeft
@@ -219,4 +224,5 @@ Event: TypeAlias = (
     | MemberHeard
     | MemberCrashed
     | CrashRefuted
+    | ForeignKeysChanged
 )

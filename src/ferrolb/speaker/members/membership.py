@@ -24,6 +24,7 @@ from ferrolb.platform.telemetry import get_logger
 from ferrolb.protocols.gossip import (
     CrashRefuted,
     DeathDenied,
+    ForeignKeysChanged,
     JoinFailed,
     JoinSucceeded,
     Keyring,
@@ -187,6 +188,14 @@ class Members:
         """The members that `names` lists."""
         return self._membership.members
 
+    @property
+    def may_have_older_metallb(self) -> bool:
+        """Whether MetalLB's speakers may be older than 0.16.2, judging by their key.
+
+        The first one counts once it has shown its key, so that the rules do not change twice.
+        """
+        return self._membership.has_older_members is True
+
     def publish(self, metadata: bytes, *, is_urgent: bool) -> None:
         """Gossip as much of this speaker's metadata as fits, and pass on the full text."""
         now = asyncio.get_running_loop().time()
@@ -341,7 +350,7 @@ class Members:
                 is_back = member.name in self._dead
                 self._dead.pop(member.name, None)
                 self._failed_at.pop(member.name, None)
-                self.discovery.joined.set()
+                self._note_joined()
                 self._notify_soon()
                 if is_back:
                     self._on.merged()
@@ -362,11 +371,16 @@ class Members:
                 self._on.revived()
             case JoinSucceeded():
                 self.discovery.join_log.on_outcome(event)
-                self.discovery.joined.set()
+                self._note_joined()
             case JoinFailed():
                 self.discovery.join_log.on_outcome(event)
             case _:
                 self._on_evidence(event)
+
+    def _note_joined(self) -> None:
+        """Let the start go on, once it is known by which rules the members elect."""
+        if self._membership.has_older_members is not None:
+            self.discovery.joined.set()
 
     def _remember(self, member: Member) -> None:
         self.former.pop(member.name, None)
@@ -380,6 +394,9 @@ class Members:
             self._on.received(event.data)
         elif isinstance(event, MemberHeard):
             self._on.heard(event.member.name)
+        elif isinstance(event, ForeignKeysChanged):
+            self._note_joined()
+            self._notify_soon()
         elif isinstance(event, SuspicionDenied):
             self._on.suspected()
         elif isinstance(event, MemberCrashed):

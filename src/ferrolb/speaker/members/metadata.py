@@ -55,6 +55,10 @@ class Gossip(Protocol):
     def suspects(self) -> frozenset[NodeName]:
         """The members that may be dead."""
 
+    @property
+    def may_have_older_metallb(self) -> bool:
+        """Whether the members without metadata may be older than MetalLB 0.16.2."""
+
     def publish(self, metadata: bytes, *, is_urgent: bool) -> None:
         """Send this speaker's metadata."""
 
@@ -93,7 +97,8 @@ class GossipMetadata:
     @property
     def rules(self) -> Rules:
         """The rules of the election that all members know."""
-        return common_rules(self._metadata_by_node().values(), peers_prefer=self._peers_prefer)
+        peers_prefer = self._peers_prefer or not self._gossip.may_have_older_metallb
+        return common_rules(self._metadata_by_node().values(), peers_prefer=peers_prefer)
 
     @property
     def unmarked(self) -> frozenset[NodeName]:

@@ -18,6 +18,7 @@ from ferrolb.protocols.gossip import (
     Keyring,
     SettingsError,
     derive_key,
+    hashed_key,
     parse_settings,
 )
 from ferrolb.speaker.files import read_secret, read_tuning
@@ -57,7 +58,7 @@ def read_settings(gossip: GossipOptions) -> GossipSettings:
 
 
 def read_keyring(gossip: GossipOptions) -> Keyring | None:
-    """Return the key that the memberlist secret yields; None, with a warning, without one."""
+    """Return the keys that the memberlist secret yields; None, with a warning, without one."""
     secret = gossip.secret
     key_bytes = OLD_KEY_BYTES
     if gossip.secret_folder is not None:
@@ -67,5 +68,8 @@ def read_keyring(gossip: GossipOptions) -> Keyring | None:
         get_logger().warning("the gossip is not encrypted: no memberlist secret is given")
         return None
     return Keyring(
-        [derive_key(secret, key_bytes)], aead=aes_gcm, nonce=lambda: os.urandom(_NONCE_BYTES)
+        [derive_key(secret, key_bytes)],
+        aead=aes_gcm,
+        nonce=lambda: os.urandom(_NONCE_BYTES),
+        alternative=hashed_key(secret),
     )

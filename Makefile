@@ -282,7 +282,7 @@ test-manifests: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/nodes/test_{manifests,bg
 test-network-managers: setup ; @$(RUN_PYTEST) tests/network_managers ## [15 min, debian, lab] vip and a speaker beside systemd-networkd, NetworkManager and firewalld
 test-replies: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/{lab,nodes}/test_replies.py ## [6 min, go, nodes] reply-via and answer-ping in a lab, and on real nodes in both modes of kube-proxy
 test-rootless: setup ; @$(IN_VENV) scripts/test_rootless.sh $(ARGS) ## [30 min, go, lab] the tests that make networks, without any right (root gives all of them up)
-test-switch: has-metallb $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_switch.py ## [4 min, go, nodes, metallb] from MetalLB to FerroLB and back, under traffic
+test-switch: has-metallb $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_switch.py ## [12 min, go, nodes, metallb] from MetalLB to FerroLB and back, under traffic
 test-upgrades: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/lab/test_planned_upgrade.py tests/nodes/test_upgrades.py ## [45 min, go, nodes] from each earlier release to this one and back, under traffic
 test-vip: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) -s tests/lab/test_vip_members.py tests/envtest/test_vip*.py ## [20 min, go, lab, debian] vip under systemd, with expiring certificates, other keys and earlier releases
 

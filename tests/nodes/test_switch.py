@@ -12,11 +12,14 @@ import pytest
 from tests.nodes.conftest import IMAGE, PATIENCE, PROGRAMS, ROOT, TAG, running_nodes, wait_installed
 from tests.nodes.metallb_manifests import wait_webhooks
 from tests.nodes.real_metallb import VERSION, install_metallb, needs_metallb, write_metallb_images
+from tests.nodes.releases import ENTRYPOINT, image_of, write_image
 from tests.nodes.test_upgrades import add_service, addresses
 from tests.nodes.traffic import asked_meanwhile, datagrams_meanwhile, serve_web
-from tests.support.cluster import pool, service, wait_until
+from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.installers import run
 from tests.support.repetitions import IS_LONG
+
+from ferrolb.model.crds import crd_text
 
 pytestmark = [
     pytest.mark.alone,
@@ -105,3 +108,80 @@ def test_switch_and_way_back_lose_no_request_and_change_no_address(tmp_path):
         switch(cluster, web, back, theirs)
         assert templates(cluster) == former
         wait_agreement(cluster)
+
+
+NODES = ("n1", "n2", "n3")
+PREFERRED = [f"203.0.113.{host}" for host in range(1, 7)]
+"""Addresses that prefer n2. The hash gives some of them to other nodes."""
+SHARED = "203.0.113.20"
+HAS_SELECTORS = tuple(map(int, VERSION[1:].split("."))) >= (0, 16, 2)
+METALLB = {"image": f"quay.io/metallb/speaker:{VERSION}", "command": None}
+OURS = {"image": PROGRAMS["speaker"], "command": None}
+ONE_KEY = "0.9.0"
+"""FerroLB's last release that cannot read MetalLB 0.16.2."""
+EARLIER = {"image": image_of(ONE_KEY), "command": [*ENTRYPOINT, "speaker"]}
+
+
+def serve_with_selectors(cluster):
+    """Add the Services for which MetalLB 0.16.1 and 0.16.2 elect differently."""
+    cluster.apply(crd_text("l2advertisements.metallb.io"))  # that of 0.16.1 lacks the preferences
+    n2 = {"weight": 1, "preference": {"matchLabels": {"kubernetes.io/hostname": "n2"}}}
+    every = {"matchExpressions": [{"key": "hidden", "operator": "DoesNotExist"}]}
+    cluster.apply(pool("selected", "203.0.113.0/27"))
+    spec = {"ports": [{"port": 80, "targetPort": 8080}], "selector": {"app": "web"}}
+    for number, ip in enumerate((*PREFERRED, SHARED)):
+        notes = {"metallb.io/allow-shared-ip": "key"} if ip == SHARED else {}
+        cluster.apply(service(f"s{number}", annotations=notes, loadBalancerIP=ip, **spec))
+        cluster.wait_address(f"s{number}", ip)
+    cluster.apply(
+        advertisement(
+            "selected",
+            ipAddressPools=["selected"],
+            preferredNodeSelectors=[n2],
+            serviceSelectors=[every],
+        )
+    )
+
+
+def replace_speaker(cluster, node, container):
+    template = {"spec": {"containers": [{"name": "speaker", **container}]}}
+    spec = {"updateStrategy": {"type": "OnDelete", "rollingUpdate": None}, "template": template}
+    cluster.kubectl("patch", "daemonset/speaker", SYSTEM, "-p", json.dumps({"spec": spec}))
+    chosen = ("pods", SYSTEM, "-l=component=speaker", f"--field-selector=spec.nodeName={node}")
+    cluster.kubectl("delete", *chosen, PATIENCE)
+    (pod,) = wait_until("the new speaker is there", lambda: cluster.get(*chosen)["items"])
+    assert pod["spec"]["containers"][0]["image"] == container["image"]
+    cluster.kubectl("wait", *chosen, "--for=condition=Ready", PATIENCE)
+
+
+def assert_one_owner(cluster, web, *, has_metallb):
+    """Each address gets one answer; the shared one only by the rules of 0.16.1."""
+    expected = dict.fromkeys((web, *PREFERRED), 1)
+    expected[SHARED] = int(has_metallb and not HAS_SELECTORS)
+
+    def is_settled():
+        return all(len(cluster.nodes_answering(ip)) == count for ip, count in expected.items())
+
+    wait_until("each address has one owner", is_settled)
+    for ip, count in [*expected.items()] * 2:
+        owners = cluster.nodes_answering(ip, at_least=count)
+        assert len(owners) == count, (ip, owners)
+    for ip in PREFERRED if has_metallb and HAS_SELECTORS else ():
+        cluster.assert_answering(ip, "n2")
+
+
+@pytest.mark.skipif(VERSION < "v0.16", reason="this MetalLB has no serviceSelectors")
+def test_each_address_has_one_owner_there_and_back_and_on_to_an_earlier_release(tmp_path):
+    archives = write_metallb_images(tmp_path), write_image(tmp_path, ONE_KEY)
+    with running_nodes(tmp_path, *archives) as cluster:
+        install_metallb(cluster)
+        web = serve_web(cluster)
+        serve_with_selectors(cluster)
+        assert_one_owner(cluster, web, has_metallb=True)
+        running = dict.fromkeys(NODES, METALLB)
+        for container in (OURS, METALLB, OURS, EARLIER):
+            with asked_meanwhile(cluster, web):
+                for node in NODES:
+                    replace_speaker(cluster, node, container)
+                    running[node] = container
+                    assert_one_owner(cluster, web, has_metallb=METALLB in running.values())

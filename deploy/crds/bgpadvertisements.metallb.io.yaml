@@ -63,6 +63,12 @@ spec:
                   type: integer
                   format: int32
                   default: 128
+                asPathPrepend:
+                  description: Extra copies of the local ASN in the AS path, for eBGP peers. Routers prefer
+                    shorter paths.
+                  type: integer
+                  minimum: 1
+                  maximum: 10
                 localPref:
                   description: LOCAL_PREF for iBGP peers; higher wins.
                   type: integer

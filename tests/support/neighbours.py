@@ -123,6 +123,7 @@ _AFTER_0_13 = f"""
     servicel2statuses servicebgpstatuses configurationstates ipaddresspools.status
     {_PEER_OPTIONS} bgppeers.enableGracefulRestart bgppeers.interface bgppeers.localASN
     bgppeers.dualStackAddressFamily {_SELECTORS} l2advertisements.preferredNodeSelectors
+    bgpadvertisements.asPathPrepend
 """.split()
 _TLS_12 = "--tls-min-version=VersionTLS12"
 _OWN_TLS = ("--health-probe-port=7472", "--metrics-cert-dir=/etc/metrics", _TLS_12)
@@ -167,6 +168,11 @@ _0_16 = _0_15_3.then(
     frr_metrics_flags=("--metrics-bind-address=0.0.0.0",),
     adds=f"{_SELECTORS} bgppeers.localASN",
     gains=_POD_LISTER | _REVIEWS,  # the reviews come with the chart, or the Prometheus manifest
+)
+_0_16_2 = _0_16.then(
+    "metallb-0.16.2",
+    "v0.16.2",
+    adds="bgpadvertisements.asPathPrepend l2advertisements.preferredNodeSelectors",
 )
 
 _4_12 = Neighbour(
@@ -234,7 +240,7 @@ _4_23 = _4_22.then(
     gains=_POD_LISTER,
 )
 
-METALLB: Final = (_0_13, _0_14, _0_15_2, _0_15_3, _0_16)
+METALLB: Final = (_0_13, _0_14, _0_15_2, _0_15_3, _0_16, _0_16_2)
 OPENSHIFT: Final = (_4_12, _4_13, _4_14, _4_16, _4_17, _4_19, _4_20, _4_21, _4_22, _4_23)
 CHARTS: Final = (
     replace(_0_15_3, name="chart-0.15-own-port", port=7475),

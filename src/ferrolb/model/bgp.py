@@ -169,7 +169,9 @@ class BgpAdvertisement:
     med: int | None = None
     """MULTI_EXIT_DISC; None: it is not sent."""
     prepend: int = 0
-    """How many extra copies of our AS number are prepended to the AS_PATH for eBGP peers."""
+    """How many extra copies of our AS number FerroLB's annotation asks for in the AS_PATH."""
+    as_path_prepend: int = 0
+    """The same by the field `asPathPrepend`. The higher of the two applies."""
     answers_ping: bool = False
     community_names: tuple[tuple[str, Community], ...] = field(default=(), compare=False)
     """Each text of `spec.communities` with its value, so that an alias can be looked up again."""
@@ -180,6 +182,11 @@ class BgpAdvertisement:
         default=(), compare=False, repr=False
     )
     """The versions that have just lost a pool, each with the end of its announcements."""
+
+    @property
+    def preference(self) -> tuple[int, int]:
+        """`localPref` and `asPathPrepend`, on which all advertisements of a route must agree."""
+        return self.local_pref, self.as_path_prepend
 
     def with_pools(self, names: Iterable[PoolName]) -> BgpAdvertisement:
         """Return a copy that names these pools."""
@@ -237,6 +244,8 @@ class Route:
     """MULTI_EXIT_DISC; None: it is not sent."""
     prepend: int = 0
     """How many extra copies of our AS number are prepended to the AS_PATH for eBGP peers."""
+    as_path_prepend: int = 0
+    """Those of them that the field `asPathPrepend` asks for; frr-k8s gets no others."""
 
 
 def selects_node(selectors: tuple[LabelSelector, ...], labels: Mapping[str, str]) -> bool:

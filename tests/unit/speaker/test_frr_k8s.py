@@ -3,6 +3,7 @@
 import asyncio
 import json
 from contextlib import AbstractAsyncContextManager
+from ipaddress import ip_network
 from itertools import pairwise
 from typing import Any
 
@@ -11,7 +12,7 @@ from tests.fakes.virtual_time import run_virtual
 from tests.support.background import in_background
 from tests.support.routing import parse_routing, peer_object
 
-from ferrolb.model import NodeName
+from ferrolb.model import NodeName, Route
 from ferrolb.platform.kube import (
     Cache,
     ForbiddenError,
@@ -332,5 +333,24 @@ def test_without_a_webhook_the_field_named_by_the_merge_error_is_left_out(
                 neighbors(cluster.writes[-1][1])[0].keys() & {"sourceaddress", "localASN"} == left
             )
             assert len(cluster.writes) <= 2
+
+    run_virtual(story())
+
+
+@pytest.mark.parametrize("is_old", [False, True])
+def test_prepending_that_an_older_crd_drops_is_noticed_and_written_once(is_old: bool) -> None:
+    async def story() -> None:
+        cluster = Cluster()
+        route = Route(prefix=ip_network("10.0.0.1/32"), as_path_prepend=2)
+        cluster.wanted = FrrNode(node=NodeName("n1"), peers=PEER, routes={"router": (route,)})
+        if is_old:
+            cluster.defaults = cluster.wanted.spec()
+            del neighbors(cluster.defaults)[0]["toAdvertise"]["withAsPathPrepend"]
+        async with cluster.running():
+            await asyncio.sleep(60)
+            assert (cluster.frr.lacks_prepending, len(cluster.writes)) == (is_old, 1)
+            cluster.want(*PEER)
+            await asyncio.sleep(60)
+            assert not cluster.frr.lacks_prepending
 
     run_virtual(story())

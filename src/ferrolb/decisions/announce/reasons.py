@@ -374,7 +374,7 @@ REASONS: Final = (
     Reason(
         code="conflictingAdvertisements",
         found_as=(WithholdReason.CONFLICTING_ADVERTISEMENTS,),
-        phrase="BGPAdvertisements had different localPref values",
+        phrase="BGPAdvertisements had different localPref or asPathPrepend values",
         forecast="its BGPAdvertisements would contradict each other",
     ),
     Reason(

@@ -259,17 +259,17 @@ def _advertisement_reason(
     if not matching:
         return WithholdReason.NO_MATCHING_ADVERTISEMENT
     if any(
-        _may_conflict_in_local_pref(advertisement, other, addresses)
+        _may_conflict_in_preference(advertisement, other, addresses)
         for advertisement, other in combinations(matching, 2)
     ):
         return WithholdReason.CONFLICTING_ADVERTISEMENTS
     return None
 
 
-def _may_conflict_in_local_pref(
+def _may_conflict_in_preference(
     advertisement: BgpAdvertisement, other: BgpAdvertisement, addresses: Sequence[IPAddress]
 ) -> bool:
-    if advertisement.local_pref == other.local_pref:
+    if advertisement.preference == other.preference:
         return False
     if advertisement.peers and other.peers and advertisement.peers.isdisjoint(other.peers):
         return False
@@ -326,7 +326,8 @@ def _routes(pairs: Iterable[tuple[BgpAdvertisement, IPAddress]]) -> tuple[Route,
             communities=advertisement.communities,
             local_pref=advertisement.local_pref,
             med=advertisement.med,
-            prepend=advertisement.prepend,
+            prepend=max(advertisement.prepend, advertisement.as_path_prepend),
+            as_path_prepend=advertisement.as_path_prepend,
         )
         _add(route, found)
     return tuple(found.values())
@@ -342,6 +343,7 @@ def join_routes(route: Route, other: Route) -> Route:
         local_pref=max(route.local_pref, other.local_pref),
         med=other.med if route.med is None else max(route.med, other.med or 0),
         prepend=max(route.prepend, other.prepend),
+        as_path_prepend=max(route.as_path_prepend, other.as_path_prepend),
     )
 
 

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 BGP_ADVERTISEMENT_KIND: Final = "BGPAdvertisement"
 
 _MAX_LOCAL_PREF: Final = 2**32 - 1
+_MAX_PREPEND: Final = 10
 
 
 def read_bgp_advertisement(
@@ -67,6 +68,7 @@ def read_bgp_advertisement(
         ),
         med=annotated.med,
         prepend=annotated.prepend,
+        as_path_prepend=reader.number(spec, "asPathPrepend", (0, _MAX_PREPEND)) or 0,
         answers_ping=bool(read_answer_ping(raw)[0]),
     )
     return advertisement, reader.issues

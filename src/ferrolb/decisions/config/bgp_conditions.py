@@ -65,15 +65,16 @@ def native_condition(
         lines.append(f"{without_bfd(fault)}: BGPPeer {_names(found)}")
     if refused := [peer for peer in peers if peer.name in without_restart]:
         lines.append(f"{WITHOUT_RESTART}: BGPPeer {_names(refused)}")
-    if useless := [
-        advertisement
-        for advertisement in advertisements
-        if advertisement.prepend and _is_internal(advertisement, peers)
-    ]:
-        lines.append(
-            f"{PREPEND} has no effect within one AS, use localPref or {MED}: "
-            f"BGPAdvertisement {_names(useless)}"
-        )
+    prepending = {
+        PREPEND: [each for each in advertisements if each.prepend],
+        "asPathPrepend": [each for each in advertisements if each.as_path_prepend],
+    }
+    for setting, users in prepending.items():
+        if useless := [each for each in users if _is_internal(each, peers)]:
+            lines.append(
+                f"{setting} has no effect within one AS, use localPref or {MED}: "
+                f"BGPAdvertisement {_names(useless)}"
+            )
     lines += [_describe_leftover(configuration, peers) for configuration in left]
     lines += _raw_frr_warnings(extras)
     if not (lines or peers):

@@ -25,7 +25,7 @@ def pool_issues(
     pools: Iterable[tuple[PoolDraft, Json]],
     nodes: Nodes,
 ) -> list[Issue]:
-    """Return an advertisement's conflicts of aggregation length and of local preference.
+    """Return an advertisement's conflicts of aggregation length, local preference and prepending.
 
     `pools` pairs each parsed pool with its Kubernetes object, whose labels are matched against the
     advertisements' pool selectors.
@@ -34,7 +34,7 @@ def pool_issues(
     competing = [
         other
         for other in others
-        if other.local_pref != advertisement.local_pref
+        if other.preference != advertisement.preference
         and _share_node_and_peer(advertisement, other, nodes)
     ]
     issues: list[Issue] = []
@@ -54,13 +54,19 @@ def pool_issues(
 def preference_issue(
     advertisement: BgpAdvertisement, other: BgpAdvertisement, pool: PoolName
 ) -> Issue:
-    """Return the issue that `other` gives the routes of a pool another local preference."""
+    """Return the issue that `other` gives a pool's routes another local preference or AS path."""
+    cause = f"{BGP_ADVERTISEMENT_KIND} {other.name} has it, for pool {pool}"
+    if advertisement.local_pref == other.local_pref:
+        text = (
+            f"invalid as path prepend {advertisement.as_path_prepend}: the same routes already "
+            f"have asPathPrepend {other.as_path_prepend}. Select other nodes, peers or pools"
+        )
+        return Issue("spec.asPathPrepend", text, cause=cause, rival=other.name)
     text = (
         f"invalid local preference {advertisement.local_pref}: local preferernce "
         f"{other.local_pref} was already set for the same type of BGP update. Check "
         "existing BGP advertisements with common pools and aggregation lengths"
     )
-    cause = f"{BGP_ADVERTISEMENT_KIND} {other.name} has it, for pool {pool}"
     return Issue("spec.localPref", text, cause=cause, rival=other.name)
 
 

@@ -1,4 +1,4 @@
-"""MED and AS-path prepending: annotations of a BGPAdvertisement, whose CRD has no such fields."""
+"""MED and AS-path prepending by the annotations of a BGPAdvertisement."""
 
 from __future__ import annotations
 

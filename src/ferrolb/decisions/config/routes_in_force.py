@@ -151,7 +151,7 @@ class _Scope:
         self._nodes = objects.nodes()
         self._pool_ranges = objects.ranges
         self._twins = twins
-        self._has_preferences = len({version.local_pref for version in versions}) > 1
+        self._has_preferences = len({version.preference for version in versions}) > 1
 
     def nodes_of(self, advertisement: BgpAdvertisement) -> frozenset[NodeName]:
         return self._nodes.select(advertisement.node_selectors)
@@ -165,7 +165,7 @@ class _Scope:
         return sorted(name for name in self.selection.of(advertisement) if name in self.entries)
 
     def contested(self, advertisement: BgpAdvertisement) -> Iterator[tuple[PoolName, int]]:
-        """Yield each pool and IP version for which another local preference may be set."""
+        """Yield each pool and IP version for which another `preference` may be set."""
         may_conflict = self._has_preferences and not advertisement.service_selectors
         if may_conflict and self.nodes_of(advertisement):
             for pool in self.pools_of(advertisement):
@@ -179,28 +179,30 @@ class _Scope:
 
 
 class _Preferences:
-    """The local preferences that advertisements have set, by pool, IP version and length."""
+    """The `preference` that each advertisement has set, by pool, IP version and length."""
 
     def __init__(self, scope: _Scope) -> None:
         self._scope = scope
-        self._set: dict[tuple[PoolName, int, int], dict[int, list[BgpAdvertisement]]] = {}
+        self._set: dict[
+            tuple[PoolName, int, int], dict[tuple[int, int], list[BgpAdvertisement]]
+        ] = {}
 
     def conflicts(self, new: BgpAdvertisement, pool: PoolName, family: int) -> list[Issue]:
         return [
             preference_issue(new, other, pool)
             for preference, others in self._set.get((pool, family, new.length(family)), {}).items()
-            if preference != new.local_pref
+            if preference != new.preference
             for other in others
             if self._scope.share_session(new, other)
         ]
 
     def add(self, new: BgpAdvertisement, pool: PoolName, family: int) -> None:
         by_preference = self._set.setdefault((pool, family, new.length(family)), {})
-        by_preference.setdefault(new.local_pref, []).append(new)
+        by_preference.setdefault(new.preference, []).append(new)
 
 
 class _Ledger:
-    """Rejects new and edited advertisements that contradict an accepted local preference."""
+    """Rejects new and edited advertisements that contradict an accepted `preference`."""
 
     def __init__(
         self, scope: _Scope, running: Mapping[str, tuple[BgpAdvertisement, frozenset[PoolName]]]

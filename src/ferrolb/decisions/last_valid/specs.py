@@ -102,6 +102,7 @@ def bgp_spec(advertisement: BgpAdvertisement) -> JsonObject:
         aggregationLength=advertisement.aggregation_length,
         aggregationLengthV6=advertisement.aggregation_length_v6,
         localPref=advertisement.local_pref,
+        asPathPrepend=advertisement.as_path_prepend or None,
         communities=[text for text, _ in advertisement.community_names],
         peers=[*sorted(advertisement.peers)],
     )

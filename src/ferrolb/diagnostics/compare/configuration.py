@@ -20,6 +20,7 @@ _SUBJECT: Final = Subject.CONFIGURATION
 _RULES: Final = {
     "native bgp mode": Rule.NATIVE_MODE,
     "bfd profiles section set": Rule.NATIVE_MODE,
+    "asPathPrepend is only": Rule.NATIVE_MODE,
     "bfd echo enabled": Rule.BFD_ECHO,
 }
 """Maps a phrase in a MetalLB configuration error to the documented reason why FerroLB accepts the

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from ipaddress import ip_network
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import (
     Advertise,
@@ -33,8 +33,14 @@ if TYPE_CHECKING:
     _ByPeer = Mapping[str, tuple[Route, ...]]
 
 FrrRoutes = dict[str, frozenset[str]]
-"""What an FRRConfiguration advertises, by prefix: texts of the forms `ROUTER`, `ROUTER community C`
-and `ROUTER localPref N`."""
+"""What an FRRConfiguration advertises, by prefix: texts of the forms `ROUTER` and
+`ROUTER FIELD VALUE`."""
+
+_ATTRIBUTES: Final = {
+    "withCommunity": "community",
+    "withLocalPref": "localPref",
+    "withAsPathPrepend": "asPathPrepend",
+}
 
 
 def read_frr_routes(configuration: Json) -> FrrRoutes:
@@ -47,7 +53,7 @@ def read_frr_routes(configuration: Json) -> FrrRoutes:
             out = object_at(neighbor, "toAdvertise")
             groups = [(name, out.get("allowed"))] + [
                 (f"{name} {field} {object_at(entry).get(field)}", entry)
-                for key, field in (("withCommunity", "community"), ("withLocalPref", "localPref"))
+                for key, field in _ATTRIBUTES.items()
                 for entry in array_at(out, key)
             ]
             for text, group in groups:
@@ -139,7 +145,11 @@ class Routes:
         ours = {(node, text) for node in nodes for text in self._describe_advertised(prefix, node)}
         if ours == theirs:
             return [same(Subject.ROUTES)] if ours else []
-        preferred = {(node, text.rpartition(" ")[0]) for node, text in ours if "localPref" in text}
+        preferred = {
+            (node, text.rpartition(" ")[0])
+            for node, text in ours
+            if "localPref" in text or "asPathPrepend" in text
+        }
         has_two = ours < theirs and all(
             (node, text.rpartition(" ")[0]) in preferred for node, text in theirs - ours
         )
@@ -237,6 +247,8 @@ class Routes:
                     yield f"{router} community {'large:' if community.is_large else ''}{community}"
                 if route.local_pref:
                     yield f"{router} localPref {route.local_pref}"
+                if route.as_path_prepend:
+                    yield f"{router} asPathPrepend {route.as_path_prepend}"
 
 
 def _router(address: str, vrf: str) -> str:

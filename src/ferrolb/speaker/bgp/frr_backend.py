@@ -159,6 +159,8 @@ class FrrBackend:
                 yield f"FRR rejects the node's configuration: {state.reload_error}"
 
     def _describe_omissions(self) -> Iterator[str]:
+        if self._frr.lacks_prepending:
+            yield "routes are sent without their asPathPrepend: upgrade frr-k8s to 0.0.27 or later"
         if (form := self._frr.form) is not None:
             for peer in self._config.peers:
                 for omission in form.without(peer):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.model import array_at
 from ferrolb.platform import clock
 from ferrolb.platform.kube import (
     ApiError,
@@ -110,6 +111,8 @@ class FrrK8s:
         """The API's error for the last write of the FRRConfiguration; empty after a success."""
         self.form: FrrForm | None = None
         """The variant of the FRRConfiguration that frr-k8s accepted last."""
+        self.lacks_prepending = False
+        """Whether the API server drops `withAsPathPrepend`, which an older CRD does not have."""
         # forms that are not tried again before `_recheck_at`
         self._refused: set[FrrForm] = set()
         self._recheck_at = 0.0
@@ -195,6 +198,7 @@ class FrrK8s:
                 continue
             spec = node.spec(form)
             if self._is_true(found, spec, is_needed=not node.is_empty):
+                self._check_prepending(spec, found)
                 return self._accept(form, now=now)
             need = Need(wanted=spec, found=_spec(found), cause=spec)
             wait_s = self._overwrites.wait_s(_KEY, need, now=now)
@@ -214,6 +218,7 @@ class FrrK8s:
             self._written = (spec, _spec(written))
             self._overwrites.written(_KEY, need, left=_spec(written), now=now)
             self._configurations.put_written(written)
+            self._check_prepending(spec, written)
             return self._accept(form, now=now)
         self._refused.clear()
         if refusal is None:
@@ -263,11 +268,25 @@ class FrrK8s:
             self.form = form
             self._reported()
 
+    def _check_prepending(self, spec: JsonObject, stored: RawObject | None) -> None:
+        lacks_prepending = _has_prepending(spec) and not _has_prepending(_spec(stored))
+        if lacks_prepending != self.lacks_prepending:
+            self.lacks_prepending = lacks_prepending
+            self._reported()
+
     def _is_true(self, found: RawObject | None, spec: JsonObject, *, is_needed: bool) -> bool:
         if found is None:
             return not is_needed
         # a later version of the resource may have fields with defaults that are not known here
         return _spec(found) == spec or (spec, _spec(found)) == self._written
+
+
+def _has_prepending(spec: Json) -> bool:
+    return any(
+        array_at(neighbor, "toAdvertise", "withAsPathPrepend")
+        for router in array_at(spec, "bgp", "routers")
+        for neighbor in array_at(router, "neighbors")
+    )
 
 
 def _spec(obj: RawObject | None) -> Json:

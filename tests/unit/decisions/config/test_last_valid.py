@@ -283,7 +283,14 @@ def test_every_parsed_field_is_restored():
             **selecting,
         ),
         told("a", annotations=path, aggregationLength=24, aggregationLengthV6=64, **selecting),
-        told("b", localPref=7, communities=["edge", "1:2"], peers=["a"], serviceSelectors=one),
+        told(
+            "b",
+            asPathPrepend=3,
+            localPref=7,
+            communities=["edge", "1:2"],
+            peers=["a"],
+            serviceSelectors=one,
+        ),
         peer(
             "a", localASN=3, peerPort=180, sourceAddress="10.9.0.2", routerID="1.1.1.1", vrf="red"
         ),

@@ -121,6 +121,7 @@ FIELDS: dict[tuple[str, str], dict[str, dict[str, Any]]] = {
         ),
         "spec.aggregationLength": {**INT32, "minimum": 1, "default": 32},
         "spec.aggregationLengthV6": {**INT32, "default": 128},
+        "spec.asPathPrepend": {"type": "integer", "minimum": 1, "maximum": 10},
         "spec.localPref": INT32,
         "spec.communities": STRINGS,
         "spec.ipAddressPools": STRINGS,

@@ -200,9 +200,9 @@ CONFLICTING = Entry(
     "conflictingAdvertisements",
     Severity.ERROR,
     (Kind.SERVICE,),
-    "the BGPAdvertisements {names:qsome} give it different values of localPref",
+    "the BGPAdvertisements {names:qsome} give it different values of localPref or asPathPrepend",
     (ByHand("make them agree"),),
-    meaning="Advertisements give one route different values of `localPref`.",
+    meaning="Advertisements give one route different values of `localPref` or `asPathPrepend`.",
     remedy="Make them agree.",
 )
 

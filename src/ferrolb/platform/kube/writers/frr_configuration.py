@@ -203,6 +203,13 @@ def _to_advertise_field(routes: _Routes) -> JsonObject:
             {"localPref": preference, "prefixes": by_preference[preference]}
             for preference in sorted(by_preference)
         ]
+    by_count = _group_prefixes(
+        routes, lambda route: [route.as_path_prepend] if route.as_path_prepend else []
+    )
+    if by_count:
+        found["withAsPathPrepend"] = [
+            {"asPathPrepend": count, "prefixes": by_count[count]} for count in sorted(by_count)
+        ]
     by_community = _group_prefixes(
         routes, lambda route: [_community(community) for community in route.communities]
     )

@@ -61,6 +61,7 @@ _SPECIAL: Final[dict[str, Schema]] = {
         "nameOverride fullnameOverride namespace": {"type": "string", "pattern": f"^({_LABEL})?$"},
         "name secretName": {"type": "string", "pattern": f"^({_NAME})?$"},
         "gratuitousARPInterval": {"type": ["integer", "null"], "minimum": 0, "maximum": 2**31 - 1},
+        "revisionHistoryLimit": {"type": ["integer", "null"], "minimum": 0, "maximum": 2**31 - 1},
         "replyMarkMask": {
             "type": ["string", "integer", "null"],
             "minimum": 1,

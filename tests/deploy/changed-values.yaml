@@ -12,6 +12,7 @@ advertisements:
   bgp: [{name: routed, localPref: 4000000}]
 crds: {validationFailurePolicy: Fail}
 controller:
+  revisionHistoryLimit: 0
   <<: &both
     logLevel: debug
     resources: {limits: {cpu: 10m}}
@@ -31,6 +32,7 @@ controller:
   strategy: {type: Recreate}
   serviceAccount: {name: own-controller, annotations: {a: b}}
 speaker:
+  revisionHistoryLimit: 10
   <<: *both
   image: {repository: registry.example/speaker, tag: own, pullPolicy: Always}
   serviceAccount: {name: own-speaker, annotations: {a: b}}

@@ -9,7 +9,7 @@ crds.: enabled preinstall validationFailurePolicy global
 rbac.: create
 openshift.: enabled
 podDisruptionBudget.: enabled maxUnavailable
-controller.: enabled replicas logLevel command webhookMode image strategy serviceAccount securityContext resources priorityClassName runtimeClassName nodeSelector tolerations affinity labels podAnnotations extraContainers livenessProbe readinessProbe startupProbe tlsCipherSuites tlsMinVersion
+controller.: enabled replicas logLevel command webhookMode image revisionHistoryLimit strategy serviceAccount securityContext resources priorityClassName runtimeClassName nodeSelector tolerations affinity labels podAnnotations extraContainers livenessProbe readinessProbe startupProbe tlsCipherSuites tlsMinVersion
 controller.image.: repository tag pullPolicy
 controller.strategy.: type rollingUpdate
 controller.strategy.rollingUpdate.: maxSurge maxUnavailable
@@ -18,7 +18,7 @@ controller.resources.: requests limits claims
 controller.livenessProbe.: enabled port initialDelaySeconds periodSeconds timeoutSeconds successThreshold failureThreshold
 controller.readinessProbe.: enabled port initialDelaySeconds periodSeconds timeoutSeconds successThreshold failureThreshold
 controller.startupProbe.: enabled initialDelaySeconds periodSeconds timeoutSeconds failureThreshold
-speaker.: enabled logLevel command hostNetwork tolerateMaster ignoreExcludeLB forwardingCheck failoverTime restartGrace netAdmin replyMarkMask cordonIsMaintenance keepConnections keepConnectionsFor gratuitousARPInterval excludeInterfaces memberlist secretName wanConfig image updateStrategy serviceAccount securityContext resources priorityClassName runtimeClassName nodeSelector tolerations affinity labels podAnnotations extraContainers livenessProbe readinessProbe startupProbe frr frrMetrics reloader initContainers bgpDebounceTimeout
+speaker.: enabled logLevel command hostNetwork tolerateMaster ignoreExcludeLB forwardingCheck failoverTime restartGrace netAdmin replyMarkMask cordonIsMaintenance keepConnections keepConnectionsFor gratuitousARPInterval excludeInterfaces memberlist secretName wanConfig image revisionHistoryLimit updateStrategy serviceAccount securityContext resources priorityClassName runtimeClassName nodeSelector tolerations affinity labels podAnnotations extraContainers livenessProbe readinessProbe startupProbe frr frrMetrics reloader initContainers bgpDebounceTimeout
 speaker.excludeInterfaces.: enabled
 speaker.memberlist.: enabled mlBindPort mlBindAddrOverride mlSecretKeyPath
 speaker.image.: repository tag pullPolicy

@@ -9,7 +9,7 @@ apiVersion: apps/v1
 kind: DaemonSet
 {{ include "ferrolb.metadata" (dict "root" . "suffix" "-speaker" "program" "speaker" "labels" $own.labels "annotations" (dict "ferrolb.io/chart" .Chart.Name)) }}
 spec:
-  revisionHistoryLimit: 3
+  revisionHistoryLimit: {{ kindIs "invalid" $own.revisionHistoryLimit | ternary 3 (int $own.revisionHistoryLimit) }}
   updateStrategy: {{- include "ferrolb.strategy" $own.updateStrategy | nindent 4 }}
   selector:
     matchLabels: {{- include "ferrolb.selector" $program | nindent 6 }}
@@ -105,7 +105,7 @@ spec:
         {{- end }}
         {{- if $own.excludeInterfaces.enabled }}
         - name: metallb-excludel2
-          configMap: {name: metallb-excludel2, defaultMode: 256}
+          configMap: {name: metallb-excludel2, defaultMode: 292}
         {{- end }}
         - name: memberlist-config
           configMap: {name: metallb-memberlist-config, optional: true}

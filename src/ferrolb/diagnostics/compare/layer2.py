@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import Announce
-from ferrolb.decisions.election import METALLB_RULES
 from ferrolb.diagnostics.compare.rules import ELECTION_DIFFERENCES, Rule
 from ferrolb.diagnostics.compare.values import Comparison, Subject, different, not_comparable, same
 
@@ -29,16 +28,19 @@ class Layer2:
         self._nodes = nodes
         self._running = state.running_speakers
         self._ferrolb = election
-        self._metallb = election.by_metallb()
+        metallb_rules = state.snapshot.installation.release.rules
+        self._metallb = election.by_metallb(metallb_rules)
         rules = election.view.rules
         # FerroLB's election, each time without one difference
         self._without = {
-            rule: election.under(rules & ~added) for rule, added in ELECTION_DIFFERENCES.items()
+            rule: election.under(rules & ~added)
+            for rule, added in ELECTION_DIFFERENCES.items()
+            if added not in metallb_rules
         }
         self._without[Rule.HINDERED_NODE] = election.by_metallb(rules)
         # from MetalLB's election to FerroLB's, each time with one more difference
         self._steps: dict[Rule, Election] = {}
-        so_far = METALLB_RULES
+        so_far = metallb_rules
         for rule, added in ELECTION_DIFFERENCES.items():
             so_far |= added & rules
             self._steps[rule] = election.by_metallb(so_far)

@@ -18,6 +18,7 @@ from ferrolb.diagnostics.snapshot.installation import (
     read_program_pod,
 )
 from ferrolb.diagnostics.snapshot.marks import read_mark
+from ferrolb.diagnostics.snapshot.release import Change, Release, read_release, release_of_image
 from ferrolb.diagnostics.snapshot.starting import StatusChange, changes_at_start, losses_at_start
 
 __all__ = [
@@ -25,9 +26,11 @@ __all__ = [
     "NODE_LOST",
     "Backend",
     "Backends",
+    "Change",
     "Decisions",
     "Installation",
     "ProgramPod",
+    "Release",
     "Snapshot",
     "StatusChange",
     "Webhook",
@@ -38,5 +41,7 @@ __all__ = [
     "read_backend",
     "read_mark",
     "read_program_pod",
+    "read_release",
     "read_targets",
+    "release_of_image",
 ]

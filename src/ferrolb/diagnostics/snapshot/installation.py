@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import POOL_KIND, read_conditions, read_facts
+from ferrolb.diagnostics.snapshot.release import Release, release_of_image
 from ferrolb.model import (
     CONTROL_PLANE_TAINT,
     NodeName,
@@ -88,6 +89,12 @@ class Installation:
     speakers: Mapping[NodeName, ProgramPod] = field(default_factory=dict)
     others: frozenset[str] = frozenset()
     """The namespaces with Pods of other installations."""
+
+    @property
+    def release(self) -> Release:
+        """The oldest release among MetalLB's speakers, by their images' tags."""
+        images = {pod.image for pod in self.speakers.values() if not is_ferrolb(pod.image)}
+        return Release(min((release_of_image(image).number for image in images), default=()))
 
 
 def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:

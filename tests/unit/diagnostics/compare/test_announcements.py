@@ -32,6 +32,7 @@ RESTING = {
     "metadata": {"name": FIRST, "annotations": {MAINTENANCE_ANNOTATION: "true"}},
 }
 WITH_ITS_IP = node(SECOND) | {"status": {"addresses": [{"type": "InternalIP", "address": IP}]}}
+NEWEST = [metallb_pod("speaker", name, tag="v0.16.2") for name in (FIRST, SECOND, THIRD)]
 PREFERRED = advertisement(
     preferredNodeSelectors=[{"weight": 1, "preference": {"matchLabels": {"id": SECOND}}}]
 )
@@ -71,6 +72,8 @@ BGP = [*WEB, peer("r", "10.1.0.1"), by_bgp(), *(routed("web", name, "r") for nam
         ([RESTING], ["HINDERED_NODE"]),
         ([WITH_ITS_IP], ["INTERNAL_IP"]),
         ([PREFERRED], ["NEWER_ELECTION"]),
+        ([PREFERRED, *NEWEST], ["node"]),
+        ([PREFERRED, *NEWEST, announced("web", SECOND)], []),
         ([*ENDING, RESTING, PREFERRED], ["TERMINATING"]),
         ([*ENDING, RESTING, PREFERRED, announced("web", THIRD)], ["node"]),
         ([state("speaker-n1", "bfd profiles section set")], ["NATIVE_MODE"]),

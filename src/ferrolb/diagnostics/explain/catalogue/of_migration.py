@@ -372,7 +372,7 @@ CORDONED_GETS_ROUTES = CORDONED.variant(
 )
 ADDRESSES_MOVE = CORDONED.variant(
     "{service:some} would move to another node than MetalLB 0.16.1 elects",
-    "if MetalLB is newer, give --ml-peers-prefer to the new speakers",
+    "if MetalLB is newer but lacks 0.16.2's gossip key, give --ml-peers-prefer to the new speakers",
     severity=Severity.WARNING,
     concerns=(Kind.SERVICE,),
 )

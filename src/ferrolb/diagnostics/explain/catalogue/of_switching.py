@@ -54,6 +54,14 @@ LOCAL_PREF_CHANGES = Entry(
     meaning="A route's local preference, MED or AS path would change.",
     remedy="Set `localPref`. Do without the annotations that only FerroLB reads.",
 )
+PREPEND_FIELD = LOCAL_PREF_CHANGES.variant(
+    (
+        "MetalLB applies asPathPrepend of BGPAdvertisement {ref.name:short} only since 0.16.2, and "
+        "without frr-k8s it then rejects the whole configuration"
+    ),
+    ByHand("remove that, and let the router choose by localPref or communities"),
+    concerns=(Kind.OBJECT,),
+)
 PATH_ANNOTATION = LOCAL_PREF_CHANGES.variant(
     (
         "only FerroLB applies {annotations:some} of BGPAdvertisement {ref.name:short}, so routers "

@@ -15,9 +15,11 @@ from ferrolb.decisions.config import (
 )
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Finding, of_switching
+from ferrolb.diagnostics.explain.migration import releases
 from ferrolb.diagnostics.explain.migration.installed import STOP_LABEL, ref_to
-from ferrolb.diagnostics.explain.migration.switching import patch
+from ferrolb.diagnostics.explain.migration.switching import last_metallb, patch
 from ferrolb.diagnostics.report import advice
+from ferrolb.diagnostics.snapshot import Release, release_of_image
 from ferrolb.model import array_at, object_at, text_at
 from ferrolb.protocols.bgp import DEFAULT_LOCAL_PREF
 
@@ -38,12 +40,16 @@ _WEBHOOK: Final = "bgpadvertisementvalidationwebhook.metallb.io"
 def at_switch(migration: Migration) -> Iterator[Finding]:
     """Yield the attributes that would change when FerroLB replaces MetalLB."""
     yield from _local_preference(migration.snapshot, now=0, then=DEFAULT_LOCAL_PREF)
+    yield from _prepending(migration.snapshot, [migration.release])
     yield from _annotations(migration.snapshot)
 
 
 def on_way_back(migration: Migration) -> Iterator[Finding]:
     """Yield the attributes that would change when MetalLB replaces FerroLB."""
     yield from _local_preference(migration.snapshot, now=DEFAULT_LOCAL_PREF, then=0)
+    revisions = filter(None, (last_metallb(migration, speaker) for speaker in migration.speakers))
+    former = [release_of_image(image) for _, image in revisions]
+    yield from _prepending(migration.snapshot, former or [migration.release])
     yield from _annotations(migration.snapshot)
 
 
@@ -52,6 +58,15 @@ def _advertisements(snapshot: Snapshot) -> dict[ObjectRef, BgpAdvertisement]:
         ref_to(BGP_ADVERTISEMENT_KIND, obj): read_bgp_advertisement(obj, {})[0]
         for obj in snapshot.own(BGP_ADVERTISEMENT_KIND)
     }
+
+
+def _prepending(snapshot: Snapshot, metallb: list[Release]) -> Iterator[Finding]:
+    """Yield a finding for each `asPathPrepend` that MetalLB ignores or rejects."""
+    is_too_old = any(release.lacks(releases.AS_PATH_PREPEND) for release in metallb)
+    if is_too_old or snapshot.installation.bgp_type != "frr-k8s":
+        for ref, advertisement in _advertisements(snapshot).items():
+            if advertisement.as_path_prepend:
+                yield of_switching.PREPEND_FIELD(ref=ref)
 
 
 def _annotations(snapshot: Snapshot) -> Iterator[Finding]:

@@ -7,10 +7,9 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.explain.installers import Source
 from ferrolb.diagnostics.explain.migration.deletions import needed_frr_k8s
-from ferrolb.diagnostics.explain.migration.releases import Release, release_of_image
 from ferrolb.diagnostics.explain.migration.switching import has_other_key, to_one_replica
 from ferrolb.diagnostics.report import advice
-from ferrolb.diagnostics.snapshot import is_ferrolb
+from ferrolb.diagnostics.snapshot import Release, is_ferrolb, release_of_image
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

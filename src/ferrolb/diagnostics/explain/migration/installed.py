@@ -14,8 +14,15 @@ from ferrolb.diagnostics.explain.installers import (
     installer_of,
     marks_of,
 )
-from ferrolb.diagnostics.explain.migration.releases import Release, read_release, release_of_image
-from ferrolb.diagnostics.snapshot import Decisions, find_installation, is_ferrolb, read_program_pod
+from ferrolb.diagnostics.snapshot import (
+    Decisions,
+    Release,
+    find_installation,
+    is_ferrolb,
+    read_program_pod,
+    read_release,
+    release_of_image,
+)
 from ferrolb.model import NodeName, ObjectRef, array_at, object_at, text_at
 
 if TYPE_CHECKING:
@@ -91,6 +98,12 @@ class Workload:
         """
         has_key_file = bool(self.variables.get("METALLB_ML_SECRET_KEY_PATH"))
         return has_key_file and not (self.is_replaced_at_once or self.is_stopped)
+
+    @property
+    def gossips_unencrypted(self) -> bool:
+        """Whether its variables enable the gossip, and name no key."""
+        has_gossip = "METALLB_ML_LABELS" in self.variables
+        return has_gossip and "METALLB_ML_SECRET_KEY_PATH" not in self.variables
 
     @property
     def owner(self) -> ObjectRef | None:

@@ -208,7 +208,7 @@ def _unchecked_items(migration: Migration) -> tuple[str, ...]:
     if not migration.release:
         lines.append("MetalLB's version, so the obstacles of 0.13 and 0.14 are not checked")
     elif migration.release.has(releases.UNKNOWN_CHANGES):
-        lines.append("what MetalLB has changed since 0.16.1")
+        lines.append("what MetalLB has changed since 0.16.2")
     if migration.controllers[1:]:
         lb_class = quote_short(migration.snapshot.installation.lb_class)
         lines.append(f"the Services of other load balancer classes than {lb_class}")

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import NodeRule, WithholdReason, reason_for
 from ferrolb.decisions.config import POOL_KIND
+from ferrolb.decisions.election import METALLB_RULES, Rules
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Entry, Finding, of_migration, of_nodes
 from ferrolb.diagnostics.explain.checks.assignments import address_changes
@@ -16,7 +17,7 @@ from ferrolb.diagnostics.explain.exclusions import excluded_by_label
 from ferrolb.diagnostics.explain.migration import releases
 from ferrolb.diagnostics.explain.pending import can_decide
 from ferrolb.diagnostics.report import Severity, command, name_some
-from ferrolb.diagnostics.snapshot import changes_at_start
+from ferrolb.diagnostics.snapshot import Release, changes_at_start
 from ferrolb.model import EXCLUDE_LABEL, Annotation, NodeName, object_at
 
 if TYPE_CHECKING:
@@ -32,7 +33,7 @@ _REQUESTS: Final = (
     Annotation.ALLOW_SHARED_IP,
 )
 
-_EXCLUDES_CORDONED: Final = releases.Release((0, 14, 9))
+_EXCLUDES_CORDONED: Final = Release((0, 14, 9))
 """The only release in which a cordoned node does not announce."""
 
 
@@ -127,7 +128,7 @@ def open_pools(migration: Migration) -> Iterator[Finding]:
 def announcers(migration: Migration) -> Iterator[Finding]:
     """Yield findings for Services whose layer-2 node changes when no MetalLB speaker is left."""
     decisions = migration.decisions
-    before = decisions.election.by_metallb()
+    before = decisions.election.by_metallb(_rules_during_switch(migration))
     after = decisions.election.under(decisions.current_rules)
     changes: defaultdict[tuple[Entry, str], list[ServiceKey]] = defaultdict(list)
     for service in _handled_services(migration):
@@ -141,6 +142,12 @@ def announcers(migration: Migration) -> Iterator[Finding]:
     edit = command("kubectl", "edit", "-n", namespace, "l2advertisements")
     for (entry, why), keys in changes.items():
         yield entry(service=keys, why=why, command=edit)
+
+
+def _rules_during_switch(migration: Migration) -> Rules:
+    """Return how FerroLB elects beside this MetalLB, whose release only its gossip key shows."""
+    is_plain = any(speaker.gossips_unencrypted for speaker in migration.speakers)
+    return METALLB_RULES if is_plain else migration.release.rules
 
 
 def _change(contest: Contest, owner: NodeName) -> tuple[Entry, str] | None:

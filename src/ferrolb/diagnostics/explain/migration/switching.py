@@ -10,7 +10,7 @@ from ferrolb.diagnostics.explain.checks.check import may_use_layer2
 from ferrolb.diagnostics.explain.migration import releases
 from ferrolb.diagnostics.explain.migration.installed import STOP_LABEL, ref_to
 from ferrolb.diagnostics.report import advice, command
-from ferrolb.diagnostics.snapshot import is_ferrolb, read_program_pod
+from ferrolb.diagnostics.snapshot import Release, is_ferrolb, read_program_pod, release_of_image
 from ferrolb.model import ObjectRef, array_at, object_at, text_at
 
 if TYPE_CHECKING:
@@ -126,7 +126,7 @@ def back_commands(
         return _operator_rollback_commands(migration, images)
     lines = list(filter(None, map(to_one_replica, migration.controllers)))
     for workload, (number, image) in former:
-        release = releases.release_of_image(image)
+        release = release_of_image(image)
         if has_other_key(migration, workload, release):
             lines += [advice(_OTHER_KEY.format(release)), all_at_once(workload)]
         target = ("-n", workload.ref.namespace, f"{workload.ref.kind.lower()}/{workload.ref.name}")
@@ -134,7 +134,7 @@ def back_commands(
     return lines + _helm_advice(migration)
 
 
-def has_other_key(migration: Migration, speaker: Workload, release: releases.Release) -> bool:
+def has_other_key(migration: Migration, speaker: Workload, release: Release) -> bool:
     """Return whether a rollout from or to this release would let two nodes answer."""
     return (
         release.lacks(releases.LONG_GOSSIP_KEY)
@@ -149,7 +149,7 @@ def _operator_rollback_commands(migration: Migration, images: Mapping[str, str])
         release = migration.release
         restore = _edit_subscription(migration, "remove CONTROLLER_IMAGE and SPEAKER_IMAGE from")
     else:
-        release = releases.release_of_image(images.get("speaker", ""))
+        release = release_of_image(images.get("speaker", ""))
         restore = _set_in_operator(migration, images)
     for speaker in migration.speakers:
         if speaker.is_stopped:

@@ -1,0 +1,40 @@
+"""What the commands say of the newest MetalLB."""
+
+import pytest
+from tests.support.checking import codes_of
+from tests.support.cluster import advertisement
+from tests.support.routing import bgp_ad
+from tests.unit.cli.test_migrate import Saved
+
+
+def installed(folder, version):
+    return Saved(folder).images("quay.io/metallb/{}:" + version)
+
+
+@pytest.mark.parametrize(
+    ("version", "has_key", "differs"),
+    [("v0.16.1", True, True), ("v0.16.2", True, False), ("v0.16.2", False, True)],
+)
+def test_preferences_move_no_address_of_0_16_2(tmp_path, version, has_key, differs):
+    codes = set()
+    for name in ("n1", "n2"):
+        saved = installed(tmp_path, version)
+        variables = saved.container()["env"]
+        variables[:] = [one for one in variables if has_key or "SECRET_KEY" not in one["name"]]
+        saved.objects[f"Node/{name}"]["metadata"]["labels"] = {"edge": "yes"}
+        preferred = [{"weight": 1, "preference": {"matchLabels": {"edge": "yes"}}}]
+        codes |= codes_of(saved.add(advertisement(preferredNodeSelectors=preferred)).check())
+    assert codes == ({"electionDiffers"} if differs else set())
+
+
+@pytest.mark.parametrize(
+    ("version", "mode", "stops"),
+    [("v0.16.2", "frr-k8s", False), ("v0.16.2", "native", True), ("v0.16.1", "frr-k8s", True)],
+)
+def test_prepending_stops_both_ways_unless_metallb_applies_it(tmp_path, version, mode, stops):
+    saved = installed(tmp_path, version).bgp(mode).add(bgp_ad(asPathPrepend=2))
+    expected = {"routeAttributeChanges"} if stops else set()
+    assert codes_of(saved.check()) == expected
+    saved.roll_out(1, "metallb/{}:" + version)
+    saved.roll_out(2, "ferrolb-{}:1")
+    assert codes_of(saved.check("--back")) == expected

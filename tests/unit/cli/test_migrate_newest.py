@@ -1,8 +1,8 @@
-"""What the commands say of the newest MetalLB."""
+"""What the commands say of the newest MetalLB, and of later ones."""
 
 import pytest
-from tests.support.checking import codes_of
-from tests.support.cluster import advertisement
+from tests.support.checking import ask, codes_of
+from tests.support.cluster import advertisement, pool
 from tests.support.routing import bgp_ad
 from tests.unit.cli.test_migrate import Saved
 
@@ -38,3 +38,30 @@ def test_prepending_stops_both_ways_unless_metallb_applies_it(tmp_path, version,
     saved.roll_out(1, "metallb/{}:" + version)
     saved.roll_out(2, "ferrolb-{}:1")
     assert codes_of(saved.check("--back")) == expected
+
+
+@pytest.mark.parametrize("version", ["v0.16.3", "v0.16.10", "v0.17.0-rc1", "v1.0.0"])
+def test_a_later_release_gets_a_warning_and_the_commands(tmp_path, version):
+    answer = installed(tmp_path, version).check()
+    assert codes_of(answer) == {"newerMetalLB"}
+    assert "no obstacle" not in answer["verdict"]
+    assert "set image" in str(answer["do"])
+
+
+@pytest.mark.parametrize(
+    ("obj", "path"),
+    [
+        (bgp_ad(origin="igp"), "spec.origin"),
+        (
+            pool("more", "10.5.0.0/24", serviceAllocation={"quota": 3}),
+            "spec.serviceAllocation.quota",
+        ),
+        (advertisement(nodeSelectors=[{"matchFields": ["a"]}]), "spec.nodeSelectors[].matchFields"),
+        (bgp_ad(isNew=False, nodeSelectors=[{"matchLabels": {"any": "label"}}]), ""),
+    ],
+)
+def test_check_and_status_name_a_field_that_is_not_implemented(tmp_path, obj, path):
+    saved = installed(tmp_path, "v0.16.2").add(obj)
+    for text in (str(saved.check()), ask("status", f"--from={saved.file}", "-ojson").text):
+        assert ("unimplementedField" in text) is bool(path)
+        assert path in text

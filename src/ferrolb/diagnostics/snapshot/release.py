@@ -10,7 +10,7 @@ from typing_extensions import override
 
 from ferrolb.decisions.election import METALLB_RULES, Rules
 
-_METALLB: Final = re.compile(r"v?(0)\.([1-9][0-9]?)\.([0-9]{1,3})\b")
+_METALLB: Final = re.compile(r"v?(?!0\.0)([01])\.([0-9]{1,2})\.([0-9]{1,3})\b")
 _OPENSHIFT: Final = re.compile(r"v?([45])\.([0-9]{1,2})\b")
 
 

@@ -17,6 +17,19 @@ TOO_OLD = Entry(
     remedy="Upgrade it first.",
 )
 
+TOO_NEW = Entry(
+    "newerMetalLB",
+    Severity.WARNING,
+    (),
+    (
+        "{release} is newer than any release that this FerroLB knows: if its gossip or election "
+        "has changed, two nodes would answer for an address during the rollout"
+    ),
+    ("look for a newer FerroLB, or try the switch in a test cluster first",),
+    meaning="MetalLB is newer than any release that this FerroLB knows.",
+    remedy="Use a newer FerroLB, or try the switch in a test cluster.",
+)
+
 GOSSIP_KEY_DIFFERS = Entry(
     "gossipKeyDiffers",
     Severity.ERROR,

@@ -337,3 +337,13 @@ NOT_ON_LAYER2 = Entry(
     ),
     remedy="Add an L2Advertisement.",
 )
+
+UNIMPLEMENTED_FIELD = Entry(
+    "unimplementedField",
+    Severity.WARNING,
+    (Kind.OBJECT,),
+    "{ref.kind} {ref.name:q} sets {paths:qsome}, which FerroLB does not implement and ignores",
+    (ByHand("look for a newer FerroLB, or check that you can do without it"),),
+    meaning="An object has a field that FerroLB does not know, probably of a later MetalLB.",
+    remedy="Upgrade FerroLB, or do without the field.",
+)

@@ -10,6 +10,7 @@ from ferrolb.diagnostics.explain.checks.assignments import KEPT_ADDRESSES, SERVE
 from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.checks.cluster import CLUSTER, STRICT_ARP
 from ferrolb.diagnostics.explain.checks.failover import FAILOVER
+from ferrolb.diagnostics.explain.checks.fields import FIELDS
 from ferrolb.diagnostics.explain.checks.health import ANNOUNCERS, HEALTH, LEADER, POOL_USAGE
 from ferrolb.diagnostics.explain.checks.leftovers import LEFTOVERS
 from ferrolb.diagnostics.explain.checks.network import ECHO, NETWORK, POSSIBLE_RP_FILTER
@@ -39,6 +40,7 @@ STATUS: Final = (
     REPLY_RULES,
     ECHO,
     SERVED_CLASSES,
+    FIELDS,
 )
 """The cluster checks of `ferrolb status`.
 
@@ -54,6 +56,7 @@ _EVERY: Final = (
     POOL_USAGE,
     SPREAD,
     POSSIBLE_RP_FILTER,
+    FIELDS,
     Check("programs' remarks", program_remarks),
     Check("remarks", configuration_remarks, REVIEWED_KINDS),
     Check("rules of pools", broken_rules),

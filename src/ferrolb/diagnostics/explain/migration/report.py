@@ -53,6 +53,7 @@ _CHECKS: Final = (
     (surroundings.rights, surroundings.ROLE_KINDS),
     (surroundings.webhooks, ()),
     (services.configuration, (POOL_KIND,)),
+    (services.fields, ()),
     (routing.frr_mode, ()),
     (routing.peer_fields, ()),
     (routing.hold_time, ()),

@@ -12,6 +12,7 @@ from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Entry, Finding, of_migration, of_nodes
 from ferrolb.diagnostics.explain.checks.assignments import address_changes
 from ferrolb.diagnostics.explain.checks.check import may_use_layer2
+from ferrolb.diagnostics.explain.checks.fields import unimplemented_fields
 from ferrolb.diagnostics.explain.configuration import invalid
 from ferrolb.diagnostics.explain.exclusions import excluded_by_label
 from ferrolb.diagnostics.explain.migration import releases
@@ -46,6 +47,11 @@ def configuration(migration: Migration) -> Iterator[Finding]:
     for ref in dict.fromkeys(error.object for error in errors):
         if found := invalid(errors, ref.kind, name=ref.name):
             yield found.after("FerroLB would start without an object:")
+
+
+def fields(migration: Migration) -> Iterator[Finding]:
+    """Yield findings for fields that would lose their effect."""
+    return unimplemented_fields(migration.snapshot)
 
 
 def addresses(migration: Migration) -> Iterator[Finding]:

@@ -33,11 +33,13 @@ _MIN_ADVISED_LIMIT_MIB: Final = 512
 
 
 def version(migration: Migration) -> Iterator[Finding]:
-    """Yield a finding if the installed MetalLB is too old to be replaced node by node."""
+    """Yield a finding if the installed MetalLB is too old or new to be replaced node by node."""
     release = migration.release
     if release.lacks(releases.CUSTOM_RESOURCES):
         yield of_migration.TOO_OLD()
         return
+    if release.has(releases.UNKNOWN_CHANGES):
+        yield of_migration.TOO_NEW(release=release)
     for workload in migration.speakers:
         if has_other_key(migration, workload, release):
             yield (

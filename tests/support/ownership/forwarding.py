@@ -2,6 +2,7 @@
 
 from tests.support.ownership.nodes import WAY_S, Network
 
+from ferrolb.decisions.election import PROTOCOL
 from ferrolb.decisions.forwarding import ROUND_S, ForwardingCheck, HostQuery, Peer, Sign, Target
 from ferrolb.model import FaultCause
 from ferrolb.protocols.syn import Reply
@@ -18,6 +19,7 @@ class Forwarding:
             is_restarting=process.machine.nodes.is_restarting,
         )
         self.findings = self._check.findings
+        self._has_probation = process.node.protocol == PROTOCOL
         self.heard = set()
         """The hosts that have answered ARP in this round."""
 
@@ -27,6 +29,7 @@ class Forwarding:
             name: Peer(
                 facts[name].interfaces if name in facts and not facts[name].is_returning else (),
                 process.findings[name],
+                judges_probation=member.protocol == PROTOCOL,
             )
             for name, member in process.members.items()
             if name != self._node.name
@@ -34,7 +37,9 @@ class Forwarding:
             and not (member.is_suspected or member.is_starting)
         }
         own = facts[self._node.name].interfaces
-        self._check.set_cluster(own, peers, may_move=process.all_know_serving)
+        self._check.set_cluster(
+            own, peers, may_move=process.all_know_serving, is_starting=process.is_starting
+        )
         self._publish()
 
     def run(self):
@@ -57,6 +62,8 @@ class Forwarding:
             yield ROUND_S
 
     def _publish(self):
+        if self._has_probation:
+            self._process.machine.set_failback_obstacle(self._check.probation.failback_obstacle)
         if self.findings != self._check.findings:
             self.findings = self._check.findings
             self._world.after(WAY_S, self._world.gossip)

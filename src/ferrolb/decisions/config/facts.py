@@ -325,6 +325,8 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
 
     Meanwhile, other nodes are preferred for announcing.
     """
+    fails_probation: bool = False
+    """The speaker has just started, and delays failbacks until probes pass through its node."""
     unreached: tuple[UnreachedFacts, ...] = ()
     stand_ins: tuple[StandInFacts, ...] = ()
     unsettled: tuple[UnsettledFacts, ...] = ()

@@ -7,6 +7,9 @@
 | `%NODE:RANGES:RANGES` | the sampled addresses that fail through that node, and those that pass |
 | `&ADDRESS,HOST` | this node misses that host on the segment of that Service address |
 | `$ADDRESS,HOST` | this node reaches a host that another one misses |
+| `<probation` | this node has just started, and waits for its probers' answers |
+| `(NODE` | an objection: probes do not pass through that node yet |
+| `)NODE` | an approval: they pass, or cannot judge it |
 
 RANGES are the distances between the bounds of `AddressRanges`, in hex, separated by dots.
 """
@@ -48,7 +51,7 @@ class SegmentHost(NamedTuple):
 
 
 class Findings(NamedTuple):
-    """One speaker's part in the forwarding check. All of it is empty in a healthy cluster."""
+    """One speaker's part in the forwarding check. All of it is empty in a cluster at rest."""
 
     faults: frozenset[Fault] = frozenset()
     remembered: frozenset[tuple[str, Fault]] = frozenset()
@@ -56,11 +59,18 @@ class Findings(NamedTuple):
     results: frozenset[ProbeResults] = frozenset()
     missed: frozenset[SegmentHost] = frozenset()
     reached: frozenset[SegmentHost] = frozenset()
+    is_on_probation: bool = False
+    objections: frozenset[str] = frozenset()
+    approvals: frozenset[str] = frozenset()
+    """The `node_id` of other nodes on probation, by this speaker's answer."""
 
 
 def with_findings(metadata: bytes, findings: Findings) -> bytes:
     """Return gossip metadata with these findings added."""
     for sign, texts in (
+        (b"<", ["probation"] if findings.is_on_probation else []),
+        (b"(", findings.objections),
+        (b")", findings.approvals),
         (b"*", map(_fault_text, findings.faults)),
         (b"%", map(_results_text, findings.results)),
         (b"&", (f"{host.beside},{host.ip}" for host in findings.missed)),
@@ -87,6 +97,9 @@ def read_findings(metadata: bytes) -> Findings:
         results=read(b"%", _read_results),
         missed=read(b"&", _read_host),
         reached=read(b"$", _read_host),
+        is_on_probation=bool(words(metadata, b"<")),
+        objections=words(metadata, b"("),
+        approvals=words(metadata, b")"),
     )
 
 

@@ -15,6 +15,7 @@
 | `+noapi` | the speaker cannot reach the API server, so its view of the cluster may be old |
 | `+serve` | it elects by the words of `findings`, and by the rules for rollouts |
 | `+lanes` | it knows that probe results are a sample, and judges its node by lanes |
+| `+judge` | it sends probes, and answers the nodes on probation |
 | `+keep` | it has `--keep-connections` |
 | `+cordon` | it has `--cordon-is-maintenance` |
 | `!NAME:SEGMENTS:NETWORKS` | the interface NAME has failed; lists are separated by commas |
@@ -76,6 +77,7 @@ class Report:
     """
     knows_serving: bool = False
     knows_lanes: bool = False
+    judges_probation: bool = False
     keeps_connections: bool = False
     cordon_is_maintenance: bool = False
     findings: Findings = field(default_factory=Findings)
@@ -96,6 +98,7 @@ def with_report(metadata: bytes, report: Report, *, sessions: Iterable[str] = ()
     flags |= {"pods": report.has_pod_routes, "noproxy": report.forgoes_proxy}
     flags |= {"serve": report.knows_serving, "keep": report.keeps_connections}
     flags |= {"lanes": report.knows_lanes, "cordon": report.cordon_is_maintenance}
+    flags |= {"judge": report.judges_probation}
     metadata = with_words(metadata, b"#", [str(report.protocol)] if report.protocol else [])
     if report.failover_s is not None:
         metadata = with_words(metadata, b"/", [f"{report.failover_s * 1000:.0f}"])
@@ -131,6 +134,7 @@ def read_report(metadata: bytes) -> Report | None:
         without_proxy=words(metadata, b"~"),
         knows_serving="serve" in flags,
         knows_lanes="lanes" in flags,
+        judges_probation="judge" in flags,
         keeps_connections="keep" in flags,
         cordon_is_maintenance="cordon" in flags,
         findings=read_findings(metadata),

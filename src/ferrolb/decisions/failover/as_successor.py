@@ -14,6 +14,7 @@ from ferrolb.decisions.announce import (
 from ferrolb.decisions.failover.actions import CheckApi
 from ferrolb.decisions.failover.dependencies import (
     EchoTarget,
+    FailbackObstacle,
     SpeakerPing,
 )
 from ferrolb.decisions.failover.evidence import Presence
@@ -27,6 +28,7 @@ from ferrolb.decisions.failover.states import (
     Standby,
     StandingIn,
     TakingOver,
+    Waiting,
 )
 from ferrolb.decisions.failover.steps import (
     ASK_S,
@@ -186,9 +188,13 @@ def _follow_working_owner(
     ctx: Context, ev: Evaluation, record: Record, election: Judgement
 ) -> State:
     """Ask for an address that the owner cannot keep, does not know, or should give back."""
-    if _is_time_to_ask(ctx, ev, record.node, election) and await_start(ctx, ev):
-        return _ask(ctx, ev, record)
-    return Standby()
+    if not (_is_time_to_ask(ctx, ev, record.node, election) and await_start(ctx, ev)):
+        return Standby()
+    is_failback = is_able(record.node, election.verdict) and not ctx.groups.is_incomplete(ev.group)
+    if is_failback and ctx.failback_obstacle:
+        ev.dependencies.append(FailbackObstacle())
+        return Waiting(ctx.failback_obstacle)
+    return _ask(ctx, ev, record)
 
 
 def _is_time_to_ask(ctx: Context, ev: Evaluation, owner: NodeName, election: Judgement) -> bool:

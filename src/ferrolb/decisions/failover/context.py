@@ -49,6 +49,8 @@ class Context:
     """Whether the elections know if this node is ready."""
     has_decided: bool = False
     """Whether this speaker has seen every Service."""
+    failback_obstacle: str = ""
+    """Why this node asks no owner for an address that the owner can keep; empty if it does."""
     is_leaving: bool = False
     """Whether this speaker is about to exit."""
     muted: frozenset[str] = frozenset()

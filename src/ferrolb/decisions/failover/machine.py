@@ -67,6 +67,7 @@ from ferrolb.decisions.failover.dependencies import (
     ApiAnswer,
     Dependencies,
     EchoTarget,
+    FailbackObstacle,
     GossipPort,
     Owner,
     ProbeTarget,
@@ -274,6 +275,12 @@ class Ownership:
         self._ctx.has_decided = True
         self._pending.decide_again(self._dependencies.users(Started()))
 
+    def set_failback_obstacle(self, obstacle: str) -> None:
+        """Set why this node leaves addresses with owners that can keep them; "" ends the wait."""
+        if obstacle != self._ctx.failback_obstacle:
+            self._ctx.failback_obstacle = obstacle
+            self._pending.decide_again(self._dependencies.users(FailbackObstacle()))
+
     def on_leaving(self) -> None:
         """Stop taking over addresses, because this speaker is about to exit.
 
@@ -464,7 +471,7 @@ class Ownership:
                 self._watch.begin(dependency, now=self._ctx.now)
             case ProbeTarget():
                 self._prober.begin(dependency, now=self._ctx.now)
-            case Takeover() | Started() | ApiAnswer():
+            case Takeover() | Started() | ApiAnswer() | FailbackObstacle():
                 pass  # only a wait: the checks have begun with the decision
             case _:
                 assert_never(dependency)
@@ -479,7 +486,7 @@ class Ownership:
                     self._replica.release(node, now=self._ctx.now)
                     self._ctx.claims.pop(node, None)
                     self._ctx.strangers.discard(node)
-            case SpeakerPing() | Started() | ApiAnswer():
+            case SpeakerPing() | Started() | ApiAnswer() | FailbackObstacle():
                 pass  # nothing to stop: the channel gives up by itself
             case GossipPort(node):
                 self._ctx.open_ports.discard(node)

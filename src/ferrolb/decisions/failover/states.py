@@ -67,6 +67,13 @@ class Standby:
 
 
 @dataclass(frozen=True, slots=True)
+class Waiting:
+    """A failback is due, but this node may not forward traffic yet. The owner keeps the address."""
+
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
 class Asking:
     """This node should have the address, and asks the owner for it once a second."""
 
@@ -158,6 +165,7 @@ class Deferring:
 
 State: TypeAlias = (
     Standby
+    | Waiting
     | Asking
     | StandingIn
     | TakingOver
@@ -179,7 +187,7 @@ class Transition(NamedTuple):
     condition: str
 
 
-_WAITING: Final = (Standby, Asking, StandingIn, TakingOver, Provisional)
+_WAITING: Final = (Standby, Waiting, Asking, StandingIn, TakingOver, Provisional)
 _OWN: Final = (Probing, Owning, HandingOver, Leaving)
 _PLAIN: Final = (Elected, Deferring)
 
@@ -189,6 +197,7 @@ TRANSITIONS: Final = (
     Transition((Probing,), Owning, "no other host answers for it"),
     Transition(_WAITING, Owning, "a record names this node, or none exists and it is elected"),
     # A handover
+    Transition(_WAITING, Waiting, "a failback is due, and this node is on probation"),
     Transition(_WAITING, Asking, "this node should have the address, and the owner can be asked"),
     Transition((Owning, Leaving), HandingOver, "a node asks, and this one agrees"),
     Transition((Asking,), Owning, "the owner consents"),
@@ -226,6 +235,8 @@ def describe(state: State) -> tuple[str, str]:  # noqa: C901, PLR0911, PLR0912 -
     match state:
         case Standby():
             return "standby", ""
+        case Waiting(reason):
+            return "waiting", reason
         case Asking(record):
             return "asking", f"{record.node} has not agreed to a handover yet"
         case StandingIn(reason=reason):

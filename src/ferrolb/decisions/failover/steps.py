@@ -197,9 +197,8 @@ def _should_pin(ctx: Context, ev: Evaluation, election: Judgement) -> bool:
         return has_siblings and ev.election_group is not None
     record = ev.group.record
     if record is not None and record.node == ctx.node:
-        stays = record.is_pinned or _is_outranked_by_rollout(ctx, ev, election)
-        if stays:
-            return True
+        # A fault that another node reports later has not moved the address, so it pins nothing.
+        return record.is_pinned or _is_outranked_by_rollout(ctx, ev, election)
     return _replaces_faulty_node(ctx, ev, election)
 
 

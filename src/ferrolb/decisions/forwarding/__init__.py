@@ -6,6 +6,7 @@ from ferrolb.decisions.forwarding.check import ForwardingCheck
 from ferrolb.decisions.forwarding.context import Peer
 from ferrolb.decisions.forwarding.jobs import ROUND_S, HostQuery, Query, Syn
 from ferrolb.decisions.forwarding.lanes import Path, Target, homes_of, path_through
+from ferrolb.decisions.forwarding.probation import ProbationStage
 from ferrolb.decisions.forwarding.reporting import cure_of, faults_to_relay, not_serving, symptom_of
 from ferrolb.decisions.forwarding.rollout import VANISHED_S, Rollout, arrivals
 from ferrolb.decisions.forwarding.signs import Sign
@@ -17,6 +18,7 @@ __all__ = [
     "HostQuery",
     "Path",
     "Peer",
+    "ProbationStage",
     "Query",
     "Rollout",
     "Sign",

@@ -7,6 +7,8 @@ Each speaker gives the `verdict` on its own node, and gossips it. The election r
 `segments`, and other speakers' `probes` through it. A prober keeps a `probed_node` for two of its
 `neighbours`. That has one of the `samples` for each lane, with `trials` of three Services.
 
+After its start, a speaker is on `probation` until probes pass through its node.
+
 Probes that fail through a node without a speaker end its grace. Only time in which the probing node
 is itself connected counts: another probe must pass on that interface, or the owner or another known
 host must answer ARP or NDP there.
@@ -20,6 +22,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.election import Findings, node_id
 from ferrolb.decisions.forwarding.context import Context
+from ferrolb.decisions.forwarding.probation import Probation, ProbationStage
 from ferrolb.decisions.forwarding.probes import Probes, Turn
 from ferrolb.decisions.forwarding.segments import Segments
 from ferrolb.decisions.forwarding.signs import Sign, Signs
@@ -70,12 +73,14 @@ class ForwardingCheck:
         self._segments = Segments(ctx, hosts_of=hosts_of, budget=budget)
         self._probes = Probes(ctx, self._segments, is_restarting)
         self._verdict = Verdict(ctx, announced)
+        self._probation = Probation(ctx)
         self._turns: deque[Turn | str] = deque()  # other nodes' lanes, and own interfaces' names
         self._turn_at = -inf
         self._remembered: dict[NodeName, list[Fault]] = {}
         self._trouble: set[object] = set()
         self._queries: list[Query] = []
         self._may_move = False
+        self._is_starting = False
         self._has_begun = False
         self._must_plan = False
         self._has_news = False
@@ -94,7 +99,15 @@ class ForwardingCheck:
             results=self._probes.results,
             missed=frozenset(host for hosts in self._segments.missed.values() for host in hosts),
             reached=frozenset(self._segments.reached),
+            is_on_probation=self.probation.is_running,
+            approvals=self._probes.answered(is_approved=True),
+            objections=self._probes.answered(is_approved=False),
         )
+
+    @property
+    def probation(self) -> ProbationStage:
+        """The stage of this node's probation."""
+        return self._probation.stage
 
     @property
     def has_trouble(self) -> bool:
@@ -105,6 +118,7 @@ class ForwardingCheck:
     def is_resting(self) -> bool:
         """Whether the next step may come a round later, if this round's query was answered."""
         is_busy = self._has_news or self.has_trouble or len(self._queries) > 1
+        is_busy |= any(peer.findings.is_on_probation for peer in self._ctx.peers.values())
         return not is_busy and self._turn_at == self._ctx.now
 
     def deserted(self) -> list[NodeName]:
@@ -114,24 +128,32 @@ class ForwardingCheck:
     def set_targets(self, targets: Mapping[IPAddress, Target]) -> None:
         """Set the addresses to check."""
         if targets != self._ctx.targets:
-            self._must_plan = True
+            self._on_layout_changed()
         self._ctx.targets = targets
 
     def set_cluster(
-        self, own: Iterable[NodeInterface], peers: Mapping[NodeName, Peer], *, may_move: bool
+        self,
+        own: Iterable[NodeInterface],
+        peers: Mapping[NodeName, Peer],
+        *,
+        may_move: bool,
+        is_starting: bool = False,
     ) -> None:
         """Set this node's interfaces, the other speakers, and whether faults may move addresses."""
         ctx = self._ctx
         interfaces = {interface.name: interface for interface in own}
         self._remember(peers)
         if interfaces != ctx.interfaces or _layout(peers) != _layout(ctx.peers):
-            self._must_plan = True
+            self._on_layout_changed()
         ring = sorted(peers, key=lambda name: (name < ctx.node, name))
         ctx.interfaces = interfaces
         ctx.peers = {name: peers[name] for name in ring}
         self._may_move = may_move
+        self._is_starting = is_starting
         self._has_news = True
-        if not self._has_begun:
+        if self._has_begun:
+            self._review_probation()
+        else:
             self._inherit()
 
     def step(self, replies: Iterable[Reply], *, now: float) -> list[Query]:
@@ -149,6 +171,7 @@ class ForwardingCheck:
             self._read_findings()
         self._has_news = False
         self._must_plan = False
+        self._review_probation()
         self._judge()
         if now >= self._turn_at + TURN_S:
             self._turn_at = now
@@ -156,12 +179,26 @@ class ForwardingCheck:
         self._queries = [*self._probes.begin_round(), *ctx.jobs.begin_round()]
         return self._queries
 
+    def _on_layout_changed(self) -> None:
+        self._must_plan = True
+        self._probation.on_layout_changed()
+
+    def _review_probation(self) -> None:
+        if self._is_starting:
+            return
+        if self._may_move:
+            self._probation.review()
+        else:
+            self._probation.end()
+
     def _judge(self) -> None:
         cut_off = sorted(self._segments.cut_off)
         signs = [Sign(FaultCause.SEGMENT, interface=name) for name in cut_off]
         signs += self.signs.bad
         if signs or self._is_examined or self._verdict.faults:
-            self._verdict.judge(signs, may_move=self._may_move)
+            self._verdict.judge(
+                signs, may_move=self._may_move, is_on_probation=self.probation.is_running
+            )
             self.signs.confirm({each.cause for each in self._verdict.faults if each.is_confirmed})
 
     def _start_turn(self) -> None:
@@ -216,4 +253,7 @@ class ForwardingCheck:
 
 def _layout(peers: Mapping[NodeName, Peer]) -> object:
     """Return the facts about the peers that decide who probes whom."""
-    return {name: (peer.interfaces, peer.knows_check) for name, peer in peers.items()}
+    return {
+        name: (peer.interfaces, peer.knows_check, peer.judges_probation)
+        for name, peer in peers.items()
+    }

@@ -28,6 +28,8 @@ class Peer(NamedTuple):
     """Whether its version has the forwarding check."""
     knows_lanes: bool = True
     """Whether it takes probe results for samples of lanes, and not for single addresses."""
+    judges_probation: bool = False
+    """Whether it answers a node on `probation` that it probes."""
 
     @property
     def faults(self) -> list[Fault]:

@@ -10,7 +10,7 @@ from ferrolb.decisions.forwarding.jobs import Syn
 from ferrolb.decisions.forwarding.lanes import Path
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
     from ferrolb.decisions.forwarding.context import Context
     from ferrolb.decisions.forwarding.lanes import Entrance, Target
@@ -62,6 +62,16 @@ class Neighbours:
             for name in islice(ring, PROBERS):
                 found[name][entrance] = neighbours[name]
         return dict(found)
+
+    def probers_with_control(self, targets: Iterable[Target]) -> set[NodeName]:
+        """Return the nodes that probe this one, and have a control for one of these addresses."""
+        found = set()
+        for target in targets:
+            ring = self._by_entrance[target.entrance]
+            for prober in islice(reversed(ring), PROBERS):
+                if any(name != prober and _is_control(name, target) for name in ring):
+                    found.add(prober)
+        return found
 
     def controls(self, target: Target, probed: NodeName) -> list[Syn]:
         """Return the same probe through a few other nodes, for comparison."""

@@ -2,6 +2,8 @@
 
 The node is *examined* while it reports a fault, a lane of it fails, or it keeps addresses without
 a speaker. Then all its lanes are probed, and the results go into the gossip.
+
+A node on `probation` gets an answer as soon as each sampled Service has a result.
 """
 
 from __future__ import annotations
@@ -61,6 +63,8 @@ class ProbedNode:
         self.name = name
         self.entrances: Mapping[Entrance, Neighbour] = {}
         self.samples: dict[Lane, Sample] = {}
+        self.is_approved: bool | None = None
+        """The answer to a node on probation; None without one."""
 
     @property
     def _has_speaker(self) -> bool:
@@ -91,6 +95,7 @@ class ProbedNode:
     def resume(self) -> None:
         """Take all results for outdated, after a time without probes."""
         self._examination = None
+        self._end_probation()
         self._review_all()
 
     # Which probes to send
@@ -109,6 +114,7 @@ class ProbedNode:
     def begin_round(self) -> None:
         """Begin, continue or end the examination."""
         self._trust_earlier_probers()
+        self._follow_probation()
         is_wanted = bool(self._faults()) or not self._has_speaker
         if self._examination is None:
             has_suspect_lane = any(map(_is_suspect, self.samples.values()))
@@ -139,6 +145,15 @@ class ProbedNode:
             return []
         proven = self._examination.proven
         return [proven.follow_up() or proven.repetition()]
+
+    def probation_probes(self) -> list[Batch]:
+        """Return the probes that a node on probation still needs for an answer."""
+        return [trial.probation_batch() for _, trial in self._trials() if trial.is_undecided]
+
+    def objection_rechecks(self) -> list[Batch]:
+        """Return the probes that show whether an objection still holds. One Service is enough."""
+        objecting = next((trial for _, trial in self._trials() if trial.objects), None)
+        return [objecting.probation_batch()] if objecting else []
 
     def follow_ups(self) -> list[Batch]:
         """Return the probes for the results that are in doubt."""
@@ -287,6 +302,25 @@ class ProbedNode:
             for sample, trial in self._trials()
             if trial.fails_alone and sample.lane not in passing
         ]
+
+    def _follow_probation(self) -> None:
+        """Update `is_approved`. An approval is final."""
+        peer = self._ctx.peers.get(self.name)
+        if peer is None or not peer.findings.is_on_probation:
+            self._end_probation()
+            return
+        trials = [trial for _, trial in self._trials()]
+        for trial in trials:
+            trial.set_probation(is_running=not self.is_approved)
+        if any(trial.objects for trial in trials):
+            self.is_approved = False
+        elif trials and not any(trial.is_undecided for trial in trials):
+            self.is_approved = True
+
+    def _end_probation(self) -> None:
+        self.is_approved = None
+        for _, trial in self._trials():
+            trial.set_probation(is_running=False)
 
     def _trust_earlier_probers(self) -> None:
         """Conclude from a verdict that probes have passed once, which a new speaker cannot know."""

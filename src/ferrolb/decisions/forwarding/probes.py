@@ -6,6 +6,7 @@ from collections import deque
 from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ferrolb.decisions.election import node_id
 from ferrolb.decisions.forwarding.neighbours import PROBERS, Neighbours
 from ferrolb.decisions.forwarding.probed_node import ProbedNode
 from ferrolb.protocols.syn import Reply
@@ -115,6 +116,11 @@ class Probes:
             sample.record(batch, own, sent_at=self._sent_at[-1])
         self._round = {}
 
+    def answered(self, *, is_approved: bool) -> frozenset[str]:
+        """Return the `node_id` of the nodes on probation that get this answer."""
+        nodes = self._current.values()
+        return frozenset(node_id(node.name) for node in nodes if node.is_approved is is_approved)
+
     def deserted(self) -> list[NodeName]:
         """Return the nodes that keep addresses without a speaker, but no longer serve."""
         connected_since = self._segments.connected_since
@@ -144,13 +150,16 @@ class Probes:
         while self._sent_at and self._sent_at[0] < self._ctx.now - WINDOW_S:
             self._sent_at.popleft()
         self._admit(self._wanted_batches(ProbedNode.rechecks), MAX_PROBES)
-        bursts = self._wanted_batches(ProbedNode.follow_ups) + self._wanted_batches(
-            ProbedNode.proofs
-        )
+        bursts = [
+            *self._wanted_batches(ProbedNode.probation_probes),
+            *self._wanted_batches(ProbedNode.follow_ups),
+            *self._wanted_batches(ProbedNode.proofs),
+        ]
         if self._admit(bursts, MAX_PROBES - RESERVED):
             self._admit(self._wanted_batches(ProbedNode.repetitions), MAX_PROBES - RESERVED)
             for node in self._active:
                 node.on_round_sent()
+        self._admit(self._wanted_batches(ProbedNode.objection_rechecks), MAX_PROBES)
         self._admit(self._singles, MAX_PROBES)
         self._singles = []
 

@@ -193,7 +193,7 @@ class Sample:
             if trial.is_answering:
                 self._replaced_at.pop(_key(trial.target), None)
             elif trial.misses >= SILENT and not (
-                trial.fails_alone or trial is self._trial_to_keep()
+                trial.fails_alone or trial.objects or trial is self._trial_to_keep()
             ):
                 self._replaced_at[_key(trial.target)] = now
         if self._replaced_at != before:

@@ -29,6 +29,9 @@ FIRST_CONTROLS: Final = 2
 CONTROL_TRIES: Final = 12
 """After so many failures in a row, the controls fail too."""
 
+PROBATION_CONTROLS: Final = 8
+"""The same for a node on probation. They go out in one round, because a failback waits."""
+
 PROOF: Final = 32
 PROOF_CONTROL: Final = 10
 """A *proof* is `PROOF` probes that all fail, of which so many pass through the control.
@@ -67,6 +70,8 @@ class Trial:
         self._is_due = True
         self._may_prove = True
         self._has_proof = False
+        self._is_on_probation = False
+        self._awaits_pass = False
         self.passes = 0
         """How many of the latest probes in a row have passed."""
         self.misses = 0
@@ -122,6 +127,43 @@ class Trial:
         """Whether it fails alone, and no proof has been tried since `reopen`."""
         is_current = self._may_prove and not self._is_due and self._control in self._controls
         return is_current and self.is_witness and self.fails_alone
+
+    @property
+    def objects(self) -> bool:
+        """Whether the Service has passed through a control, but not yet in the node's probation."""
+        is_failing = self.misses >= SILENT and not self._is_due
+        return self._may_object and is_failing and self._control is not None
+
+    @property
+    def is_undecided(self) -> bool:
+        """Whether more probes must show if it `objects`."""
+        if self.objects or not self._may_object:
+            return False
+        may_find_control = bool(self._controls) and self._control_misses < PROBATION_CONTROLS
+        return self._control is not None or may_find_control
+
+    @property
+    def _may_object(self) -> bool:
+        counts = self.target.counts_on(self._path) and not self.has_direct_return
+        return self._awaits_pass and counts
+
+    def set_probation(self, *, is_running: bool) -> None:
+        """Follow the node's probation, in which only new probes count."""
+        if is_running == self._is_on_probation:
+            return
+        self._is_on_probation = is_running
+        self._awaits_pass = is_running
+        if is_running:
+            self._control_misses = 0
+            self.reopen()
+
+    def probation_batch(self) -> Batch:
+        """Return the probes that show whether it `objects`. One is enough for a healthy node."""
+        if self.objects:  # it takes two replies through a control to show direct server return
+            return self.batch(1, controls=FIRST_CONTROLS)
+        if self._is_due:
+            return self.batch(1)
+        return self.batch(SILENT - 1, controls=PROBATION_CONTROLS)
 
     def update(self, target: Target, syn: Syn, controls: Sequence[Syn]) -> None:
         """Follow a change of the Service's endpoints, or of the other nodes."""
@@ -225,6 +267,7 @@ class Trial:
         self.misses = 0
         self.failing_since = inf
         self.has_passed = True
+        self._awaits_pass = False
         if self.passes >= STEADY:
             self.is_steady = True
             self._misses_needed = SILENT

@@ -34,6 +34,13 @@ INHERITED_S: Final = 10.0
 
 _FOUND_BY_OTHERS: Final = (FaultCause.PROBES, FaultCause.SEGMENT)
 
+_EXCUSED: Final = {
+    FaultStage.SUSPECTED: FaultStage.SUSPECTED,
+    FaultStage.REPORTED: FaultStage.SUSPECTED,
+    FaultStage.AVOIDED: FaultStage.RECOVERING,
+}
+"""The stages of failed probes through a node on probation. It ranks lower, but nobody is warned."""
+
 
 @dataclass(slots=True)
 class _Outage:
@@ -62,15 +69,17 @@ class Verdict:
         self._lost_at = -inf
         self._recovery_s = RECOVERY_S
         self._inherited_until = inf
+        self._has_excuse = True
         self.inherited: frozenset[Fault] = frozenset()
         self.faults: frozenset[Fault] = frozenset()
 
     def inherit(self, fault: Fault) -> None:
         """Continue a fault that this node's previous speaker had reported."""
+        self._has_excuse = False
         self.inherited |= {fault}
         self.faults = self.inherited
 
-    def judge(self, signs: Collection[Sign], *, may_move: bool) -> None:
+    def judge(self, signs: Collection[Sign], *, may_move: bool, is_on_probation: bool) -> None:
         """Update `faults`. Of several signs for an address, the first is named."""
         ctx = self._ctx
         self._inherited_until = min(self._inherited_until, ctx.now + INHERITED_S)
@@ -85,7 +94,13 @@ class Verdict:
         }
         self._advance_outages(may_move=may_move)
         self._follow_losses(found)
-        self.faults = self._summarize(found)
+        if is_on_probation and self._fails_clients():
+            self._has_excuse = False
+        self.faults = self._summarize(found, is_excused=is_on_probation and self._has_excuse)
+
+    def _fails_clients(self) -> bool:
+        announced = self._announced()
+        return any(ip in announced for ip in self._outages)
 
     def _begin_outage(self, ip: IPAddress) -> _Outage:
         stages = (fault.stage for fault in self.inherited if ip in fault.addresses)
@@ -140,12 +155,16 @@ class Verdict:
         for ip in leaving | still_failing:
             self._lost[ip] = _Loss(found[ip].cause, now + self._recovery_s)
 
-    def _summarize(self, found: Mapping[IPAddress, Suspicion]) -> frozenset[Fault]:
+    def _summarize(
+        self, found: Mapping[IPAddress, Suspicion], *, is_excused: bool
+    ) -> frozenset[Fault]:
         """Return one fault for all addresses with the same stage, cause and interface."""
         ctx = self._ctx
         groups: dict[tuple[FaultStage, FaultCause, str], set[IPAddress]] = defaultdict(set)
         for ip, suspicion in found.items():
             stage = FaultStage.SUSPECTED if suspicion.is_refuted else self._outages[ip].stage
+            if is_excused and suspicion.cause is FaultCause.PROBES:
+                stage = _EXCUSED[stage]
             groups[stage, suspicion.cause, ctx.targets[ip].interface].add(ip)
         for ip in self._lost.keys() - self._avoided_addresses():
             groups[FaultStage.RECOVERING, self._lost[ip].cause, ctx.targets[ip].interface].add(ip)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ferrolb.decisions.announce import addresses_of, failed_interfaces, is_routing
 from ferrolb.decisions.forwarding import cure_of, symptom_of
 from ferrolb.diagnostics.explain.catalogue import of_nodes
-from ferrolb.diagnostics.report import name_some
+from ferrolb.diagnostics.report import Cause, name_some
 from ferrolb.model import Fault, FaultCause, FaultStage, ProbeOutcome
 
 if TYPE_CHECKING:
@@ -52,13 +52,22 @@ def not_serving(
     """Return a finding if a node does not serve, or has not until lately; `ips` narrows that."""
     faults = [each for each in decisions.faults.get(node, ()) if ips is None or each.concerns(ips)]
     for fault in sorted(faults, key=lambda each: (not each.is_confirmed, *each[:3])):
-        if fault.stage is FaultStage.RECOVERING:
+        if fault.stage is FaultStage.RECOVERING and not probation_lines(decisions, node):
             return of_nodes.RECOVERING(node=node)
         if fault.is_confirmed and not _has_own_finding(decisions, node, fault):
             common = _describe_majority_failure(decisions, fault)
             entry = of_nodes.MOST_NOT_SERVING if common else of_nodes.NOT_SERVING
             return entry(node=node, symptom=symptom_of(fault), cure=cure_of(fault), common=common)
     return None
+
+
+def probation_lines(decisions: Decisions, node: NodeName) -> list[Cause]:
+    """Return a line if failbacks to a node wait for probes, which is no fault."""
+    facts = decisions.facts.get(node)
+    if facts is None or not facts.fails_probation:
+        return []
+    text = f"{node} has just started; addresses return once probes pass through it"
+    return [Cause("failback", text)]
 
 
 def _describe_majority_failure(decisions: Decisions, fault: Fault) -> str:

@@ -29,7 +29,7 @@ from ferrolb.diagnostics.explain.configuration import invalid
 from ferrolb.diagnostics.explain.edits import Edit, first_working
 from ferrolb.diagnostics.explain.events import last_announcer, newest_event
 from ferrolb.diagnostics.explain.finding import Announcement
-from ferrolb.diagnostics.explain.forwarding import not_serving
+from ferrolb.diagnostics.explain.forwarding import not_serving, probation_lines
 from ferrolb.diagnostics.explain.gossip import without_api
 from ferrolb.diagnostics.explain.planned_work import maintenance_line, staying_lines
 from ferrolb.diagnostics.explain.programs import (
@@ -110,6 +110,9 @@ class Layer2:
         causes += [finding.as_cause("passed over") for finding in passed_over if finding][
             :_MAX_PASSED_OVER
         ]
+        if not states:
+            for successor in successors:
+                causes += probation_lines(self._decisions, successor)
         names = self._snapshot.layer2.get(self._service.key, {}).get(node, ())
         if not names and facts:
             names = tuple(

@@ -9,7 +9,7 @@ from ferrolb.diagnostics.explain.catalogue import Finding, Kind, of_answers, of_
 from ferrolb.diagnostics.explain.exclusions import node_obstacle
 from ferrolb.diagnostics.explain.failover_time import failover_line
 from ferrolb.diagnostics.explain.finding import answer_of, not_found, time_of
-from ferrolb.diagnostics.explain.forwarding import not_serving
+from ferrolb.diagnostics.explain.forwarding import not_serving, probation_lines
 from ferrolb.diagnostics.explain.gossip import without_api
 from ferrolb.diagnostics.explain.planned_work import cordon_line
 from ferrolb.diagnostics.explain.programs import speaker_complaint
@@ -50,6 +50,7 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
     if facts := decisions.facts.get(name):
         lines.append(Cause("speaker", f"{facts.version}, since {time_of(facts.started)}"))
         lines += failover_line(facts)
+        lines += probation_lines(decisions, name)
         lines += _traffic_for_other_nodes(decisions, name)
         lines += [
             Cause(interface.name, name_some(interface.subnets))

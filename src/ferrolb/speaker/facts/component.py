@@ -155,6 +155,7 @@ class Facts:
             filtering_interfaces=settings.filtering_interfaces,
             lost_interfaces=tuple(sorted(self._layer2.services.lost_interfaces())),
             awaited=self._layer2.fitness.awaited or "",
+            fails_probation=forwarding is not None and forwarding.fails_probation,
             unreached=self._unreached_speakers(),
             stand_ins=tuple(
                 StandInFacts(node=node, services=count)

@@ -14,6 +14,7 @@ from ferrolb.decisions.forwarding import (
     ForwardingCheck,
     HostQuery,
     Peer,
+    ProbationStage,
     Sign,
     Syn,
     faults_to_relay,
@@ -91,11 +92,18 @@ class Forwarding:
         self._published = self._check.findings
         self._faulty_since: dict[NodeName, float] = {}
         self._is_warning_delayed = False
+        self._probation = self._check.probation
+        self._machine.set_failback_obstacle(self._probation.failback_obstacle)
         self.relayed: list[tuple[NodeName, Fault]] = []
         """The faults of other nodes that this speaker writes to the API server."""
         failover.report_replies(lambda name, ip: self._unanswered.discard(HostQuery(name, ip)))
         shared.watches.slices.subscribe(self._on_slice)
         follow_not_serving(shared.registry, self._causes, node=shared.node)
+
+    @property
+    def fails_probation(self) -> bool:
+        """Whether this node has just started, and probes through it do not pass yet."""
+        return self._probation is ProbationStage.FAILING
 
     def reconcile(self, key: ServiceKey, view: View | None) -> None:
         """Note that a Service, the configuration or some node's interfaces may have changed."""
@@ -114,11 +122,20 @@ class Forwarding:
                 known = facts.get(name)
                 interfaces = known.interfaces if known and not known.is_returning else ()
                 peers[name] = Peer(
-                    interfaces, report.findings, report.knows_serving, report.knows_lanes
+                    interfaces,
+                    report.findings,
+                    report.knows_serving,
+                    report.knows_lanes,
+                    report.judges_probation,
                 )
         all_know = sum(report.knows_serving for report in reports.values()) == members.count()
         may_move = all_know and members.check_mode is CheckMode.MOVE
-        self._check.set_cluster(facts[node].interfaces, peers, may_move=may_move)
+        self._check.set_cluster(
+            facts[node].interfaces,
+            peers,
+            may_move=may_move,
+            is_starting=members.metadata.report.is_starting,
+        )
         running = reports.keys() & {node, *peers}
         self.relayed = faults_to_relay(node, {name: reports[name] for name in running})
         self._publish()
@@ -209,6 +226,7 @@ class Forwarding:
         return [replies.get(number, Reply.NONE) for number in range(len(queries))]
 
     def _publish(self) -> None:
+        self._follow_probation()
         findings = self._check.findings
         if findings != self._published:
             self._published = findings
@@ -216,6 +234,22 @@ class Forwarding:
             self._warn()
         elif self._is_warning_delayed:
             self._warn()
+
+    def _follow_probation(self) -> None:
+        """Tell the failover machine and the log whether addresses may return to this node."""
+        before = self._probation
+        stage = self._check.probation
+        if stage is before:
+            return
+        self._probation = stage
+        self._machine.set_failback_obstacle(stage.failback_obstacle)
+        self._failover.act_soon()
+        if stage.is_running:
+            get_logger().info("failbacks to this node wait", reason=stage.failback_obstacle)
+        elif stage is ProbationStage.EXPIRED:
+            get_logger().warning("failbacks to this node go ahead, although probes have not passed")
+        elif before.is_running:
+            get_logger().info("failbacks to this node go ahead")
 
     def _warn(self) -> None:
         """Keep a Warning on each Node whose confirmed fault this speaker reports."""

@@ -29,6 +29,7 @@ from ferrolb.platform.telemetry import get_logger
 from ferrolb.platform.timeouts import timeout
 from ferrolb.speaker.maintenance import node_subject
 from ferrolb.speaker.node_health import ProxyReader, read_pod_routes, sample_endpoints
+from ferrolb.speaker.options import CheckMode
 
 if TYPE_CHECKING:
     from ferrolb.decisions.announce import View
@@ -125,6 +126,7 @@ class FitnessReporter:
                 has_kubelet=self._has_kubelet,
                 knows_serving=True,
                 knows_lanes=True,
+                judges_probation=members.is_fast and members.check_mode is not CheckMode.OFF,
                 keeps_connections=self._shared.options.keeps_connections,
                 cordon_is_maintenance=self._shared.options.cordon_is_maintenance,
                 findings=self._findings,

@@ -86,6 +86,7 @@ class _UpFlags:
     no_speakers: bool
     overlay: bool
     keep_connections: bool
+    cordon_is_maintenance: bool
     net_admin: bool
     failover_time: float | None
     speaker_command: str
@@ -152,6 +153,7 @@ Examples:
     help="Connect the Pods by VXLAN, as Flannel does; only nodes reach them.",
 )
 @keep_connections_option
+@click.option("--cordon-is-maintenance", is_flag=True, help="Addresses leave a cordoned node.")
 @click.option(
     "--net-admin", is_flag=True, help="Speakers get NET_ADMIN, to route replies and answer ping."
 )
@@ -213,7 +215,7 @@ def up(ctx: click.Context, /, **_params: object) -> None:
         images=flags.images,
         service_networks=tuple(networks) or DEFAULT_SERVICE_NETWORKS,
         speaker_command=tuple(shlex.split(flags.speaker_command)),
-        speaker_arguments=tuple(shlex.split(flags.speaker_arguments)),
+        speaker_arguments=_speaker_arguments(flags),
         has_overlay=flags.overlay,
         keeps_connections=flags.keep_connections,
         has_net_admin=flags.net_admin,
@@ -234,6 +236,13 @@ def up(ctx: click.Context, /, **_params: object) -> None:
                 _stay(lab)
     except KeyboardInterrupt:
         sys.exit(_EXIT_INTERRUPTED)
+
+
+def _speaker_arguments(flags: _UpFlags) -> tuple[str, ...]:
+    arguments = shlex.split(flags.speaker_arguments)
+    if flags.cordon_is_maintenance:
+        arguments.append("--cordon-is-maintenance")
+    return tuple(arguments)
 
 
 @command.command()

@@ -9,7 +9,12 @@ from typing import Final, NoReturn
 import click
 
 from bench.cases import CASES, steps
-from bench.page import to_pages, to_tables
+from bench.page import Pages, to_pages, to_tables
+from bench.planned import results as planned_results
+from bench.planned import run as planned_work
+from bench.planned import table as planned_table
+from bench.planned.columns import COLUMNS
+from bench.planned.events import EVENTS
 from bench.programs import ROOT, BenchError, has_metallb, metallb_program
 from bench.run import run
 from bench.saved import Saved
@@ -23,6 +28,7 @@ from bench.trouble.rows import ROWS
 
 PAGE: Final = ROOT / "docs" / "benchmarks.md"
 TROUBLE: Final = "trouble"
+PLANNED: Final = "planned"
 
 
 @click.command(
@@ -37,19 +43,23 @@ so an interrupted run resumes. A step that fails is reported and left out; the e
 The case `trouble` runs only if it is named, and alone. It measures what bench/trouble/results.jsonl
 lacks for the present code, and writes its table into the page. With --quick or --runs, its results
 go to the folder of --results instead, and no page is written unless it is named.
+\b
+The case `planned` also runs only alone. It replaces the samples of the chosen columns and events in
+bench/planned/results.jsonl, and writes its tables into both pages. With --quick, it changes
+neither. Its timelines go to the folder of --results.
 """,
 )
 @click.option(
     "--case",
     "cases",
-    type=click.Choice([*CASES, TROUBLE]),
+    type=click.Choice([*CASES, TROUBLE, PLANNED]),
     multiple=True,
     help="Measure only this, also if it has results; may be repeated.",
 )
 @click.option(
     "--runs",
     type=click.IntRange(1),
-    help="Of `speakers`, `bgp`, `rest` and `clients` (default 3), or `trouble` (5).",
+    help="Of `speakers`, `bgp`, `rest` and `clients` (default 3), `trouble` (5), `planned` (1).",
 )
 @click.option(
     "--row",
@@ -71,6 +81,25 @@ go to the folder of --results instead, and no page is written unless it is named
     default=trouble.LABS,
     show_default=True,
     help="Of `trouble`: how many run at a time.",
+)
+@click.option(
+    "--column",
+    "columns",
+    type=click.Choice(list(COLUMNS)),
+    multiple=True,
+    help="Of `planned`: only this column; may be repeated.",
+)
+@click.option(
+    "--event",
+    "events",
+    type=click.Choice(list(EVENTS)),
+    multiple=True,
+    help="Of `planned`: only these events, in this order; one may be named several times.",
+)
+@click.option(
+    "--image",
+    type=click.Path(exists=True, dir_okay=False, resolve_path=True, path_type=Path),
+    help="Of `planned`: an archive of `make image`, with ferrolb.yaml beside it; saves the build.",
 )
 @click.option("--quick", is_flag=True, help="Tiny sizes and one run: shows only that it works.")
 @click.option("--dev-server", is_flag=True, help="Use `ferrolb devserver` wherever possible.")
@@ -95,6 +124,9 @@ def main(  # noqa: PLR0913 - one for each option
     product: str | None,
     anew: bool,
     labs: int,
+    columns: tuple[str, ...],
+    events: tuple[str, ...],
+    image: Path | None,
     quick: bool,
     dev_server: bool,
     kept_only: bool,
@@ -102,11 +134,9 @@ def main(  # noqa: PLR0913 - one for each option
     results: Path,
 ) -> None:
     """Measure controller and speakers beside MetalLB's, and print the tables."""
-    try:
-        for name in ("controller", "speaker") if has_metallb() else ():
-            metallb_program(name)
-    except BenchError as error:
-        raise click.UsageError(str(error)) from None
+    _check_metallb()
+    if cases != (PLANNED,) and (PLANNED in cases or columns or events or image):
+        raise click.UsageError("`planned` runs alone; only it has --column, --event and --image")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     sizes = replace(TINY if quick else Sizes(), server=Server.DEV if dev_server else Server.REAL)
     if cases == (TROUBLE,):
@@ -122,21 +152,48 @@ def main(  # noqa: PLR0913 - one for each option
         _trouble(plan, Results(PUBLISHED), page or PAGE, kept_only=kept_only)
     if TROUBLE in cases or rows or product or anew:
         raise click.UsageError("`trouble` runs alone, and only it has --row, --product and --anew")
-    planned = list(steps(cases or CASES, runs=runs or sizes.repeats, has_metallb=has_metallb()))
+    if cases == (PLANNED,):
+        work = planned_work.Plan(
+            columns=[] if kept_only else _columns(columns),
+            events=events or (["scale"] if quick else list(EVENTS)),
+            runs=runs or 1,
+            image=image,
+            timelines=results,
+        )
+        if quick:
+            _planned(work, results / "planned.jsonl", page)
+        _planned(work, planned_results.PUBLISHED, page or PAGE)
+    wanted = list(steps(cases or CASES, runs=runs or sizes.repeats, has_metallb=has_metallb()))
     saved = Saved(results, sizes, has_metallb=has_metallb())
     if not kept_only:
-        run([step for step in planned if cases or not saved.get(step)], sizes, saved)
-    done = {step: result for step in planned if (result := saved.get(step))}
-    missing = [step for step in planned if step not in done]
+        run([step for step in wanted if cases or not saved.get(step)], sizes, saved)
+    done = {step: result for step in wanted if (result := saved.get(step))}
+    missing = [step for step in wanted if step not in done]
     if page is None and not cases and sizes == Sizes() and has_metallb():
         page = PAGE
     if page and done:
         pages = to_pages(done, missing, sizes)
-        page.with_name("measurements.md").write_text(pages.measurements, encoding="utf-8")
         text = trouble_table.with_table(pages.benchmarks, Results(PUBLISHED))
-        page.write_text(text, encoding="utf-8")
+        samples = planned_results.Results(planned_results.PUBLISHED).read()
+        _write_pages(page, Pages(text, pages.measurements), samples)
     click.echo(to_tables(done, sizes, cases or CASES))
     sys.exit(bool(missing))
+
+
+def _check_metallb() -> None:
+    try:
+        for name in ("controller", "speaker") if has_metallb() else ():
+            metallb_program(name)
+    except BenchError as error:
+        raise click.UsageError(str(error)) from None
+
+
+def _columns(names: tuple[str, ...]) -> list[str]:
+    available = [name for name, column in COLUMNS.items() if column.product in _products(None)]
+    for name in names:
+        if name not in available:
+            raise click.UsageError(f"--column={name} needs FERROLB_METALLB_DIR")
+    return list(dict.fromkeys(names or available))
 
 
 def _products(name: str | None) -> list[Product]:
@@ -157,6 +214,27 @@ def _trouble(
         CHART.write_text(to_chart(results), encoding="utf-8")
     click.echo(trouble_table.to_table(results, plan.rows))
     sys.exit(not is_complete)
+
+
+def _planned(plan: planned_work.Plan, path: Path, page: Path | None) -> NoReturn:
+    results = planned_results.Results(path)
+    is_complete = planned_work.run(plan, results)
+    samples = results.read()
+    if page:
+        present = Pages(
+            benchmarks=PAGE.read_text(encoding="utf-8"),
+            measurements=PAGE.with_name("measurements.md").read_text(encoding="utf-8"),
+        )
+        _write_pages(page, present, samples)
+    click.echo("failed requests / connections broken while their Pod ran (after it had stopped)\n")
+    click.echo("\n\n".join(planned_table.to_parts(samples).values()))
+    sys.exit(not is_complete)
+
+
+def _write_pages(page: Path, pages: Pages, samples: list[planned_results.Sample]) -> None:
+    texts = {page: pages.benchmarks, page.with_name("measurements.md"): pages.measurements}
+    for path, text in texts.items():
+        path.write_text(planned_table.with_tables(text, samples), encoding="utf-8")
 
 
 if __name__ == "__main__":

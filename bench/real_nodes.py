@@ -82,12 +82,17 @@ def kubectl(lab: Lab, *words: str, stdin: str = "") -> str:
     return run(["kubectl", *words], stdin=stdin, KUBECONFIG=str(lab.kubeconfig))
 
 
+def with_our_programs() -> dict[str, str]:
+    """Return the environment, with the virtual environment's programs first in PATH."""
+    path = f"{Path(sys.executable).parent}:{os.environ.get('PATH', os.defpath)}"
+    return {**os.environ, "PATH": path}
+
+
 def run(argv: list[str], *, stdin: str = "", **environment: str) -> str:
     """Run a command of this machine's and return what it printed."""
-    path = f"{Path(sys.executable).parent}:{os.environ.get('PATH', os.defpath)}"
     done = subprocess.run(
         argv,
-        env={**os.environ, "PATH": path, **environment},
+        env={**with_our_programs(), **environment},
         input=stdin,
         cwd=ROOT,
         capture_output=True,

@@ -26,6 +26,7 @@ _MANUAL: Final = (
     "SECURITY.md",
     "scripts/site",
     "bench/*.md",
+    "bench/planned/results.jsonl",
     "bench/trouble/results.jsonl",
 )
 _SELECTING: Final = ("ARGS", "PYTEST_ADDOPTS")

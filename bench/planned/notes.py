@@ -1,0 +1,50 @@
+"""One thing that happened during a run."""
+
+from datetime import UTC, datetime
+from enum import StrEnum
+
+import msgspec
+
+
+class Kind(StrEnum):
+    BEGIN = "BEGIN"
+    END = "END"
+    """Only the losses between an event's beginning and its end count."""
+    STEP = "step"
+    POD = "pod"
+    """A Pod has changed in the API."""
+    STOP = "stop"
+    """A Pod's server has ended."""
+    MOVE = "move"
+    WARNING = "warning"
+    LOG = "log"
+    FAILED = "FAILED"
+    """The first request from a port got no answer."""
+    BROKEN = "BROKEN"
+    """A later request on a connection got no answer."""
+    ENDED = "ended"
+    """Like `BROKEN`, but the connection's Pod had stopped."""
+
+
+def now() -> datetime:
+    """Return the wall clock's time, by which notes sort among the speakers' log lines."""
+    return datetime.now(UTC)
+
+
+def clock(at: datetime) -> str:
+    return at.astimezone(UTC).time().isoformat(timespec="milliseconds")
+
+
+class Note(msgspec.Struct, frozen=True):
+    kind: Kind
+    subject: str
+    """The name of an address, a Pod or a node; for a step or Warning, what it is."""
+    text: str = ""
+    pod: str = ""
+    """The Pod that had served a broken connection."""
+    at: datetime = msgspec.field(default_factory=now)
+    """For a loss, when the unanswered request was sent."""
+
+    def __str__(self) -> str:
+        served = f"; Pod {self.pod}" if self.pod else ""
+        return f"{clock(self.at)} {self.kind:7} {self.subject} {self.text}{served}".rstrip()

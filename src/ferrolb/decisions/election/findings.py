@@ -7,7 +7,7 @@
 | `%NODE:RANGES:RANGES` | the sampled addresses that fail through that node, and those that pass |
 | `&ADDRESS,HOST` | this node misses that host on the segment of that Service address |
 | `$ADDRESS,HOST` | this node reaches a host that another one misses |
-| `<probation` | this node has just started, and waits for its probers' answers |
+| `;probation` | this node has just started, and waits for its probers' answers |
 | `(NODE` | an objection: probes do not pass through that node yet |
 | `)NODE` | an approval: they pass, or cannot judge it |
 
@@ -68,7 +68,7 @@ class Findings(NamedTuple):
 def with_findings(metadata: bytes, findings: Findings) -> bytes:
     """Return gossip metadata with these findings added."""
     for sign, texts in (
-        (b"<", ["probation"] if findings.is_on_probation else []),
+        (b";", ["probation"] if findings.is_on_probation else []),
         (b"(", findings.objections),
         (b")", findings.approvals),
         (b"*", map(_fault_text, findings.faults)),
@@ -97,7 +97,7 @@ def read_findings(metadata: bytes) -> Findings:
         results=read(b"%", _read_results),
         missed=read(b"&", _read_host),
         reached=read(b"$", _read_host),
-        is_on_probation=bool(words(metadata, b"<")),
+        is_on_probation=bool(words(metadata, b";")),
         objections=words(metadata, b"("),
         approvals=words(metadata, b")"),
     )

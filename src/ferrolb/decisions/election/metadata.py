@@ -4,6 +4,9 @@ All speakers must elect by the same rules, or an address gets two owners or none
 0.16.1 differs from FerroLB: it ignores `preferredNodeSelectors`, and announces a shared address
 even through an advertisement that has `serviceSelectors`.
 
+Each word begins with a sign that has one reader, and older speakers go on reading theirs.
+`reports` and `findings` list their signs; `-` and `=` are read here, `>` and `<` in `connections`.
+
 Released functions keep the name `mark` for their parameter with the metadata.
 """
 

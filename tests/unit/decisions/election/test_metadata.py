@@ -1,10 +1,13 @@
 import pytest
 
+from ferrolb.decisions.connections import ForwardingInterface, Offer, offer_word, with_offer
+from ferrolb.decisions.connections.offers import read_offer
 from ferrolb.decisions.election import (
     DRAINS,
     MARK,
     MARK_WATCHING,
     PROTOCOL,
+    Findings,
     Report,
     Rules,
     common_rules,
@@ -111,3 +114,15 @@ def test_beside_release_0_5_subnets_count_and_failback_does_not():
 @pytest.mark.parametrize("word", [b"", b" #", b" #x", b" #-1", b" #\xff", b" #" + b"9" * 400])
 def test_a_speaker_without_a_readable_number_has_protocol_0(word):
     assert protocol_of(MARK + word) == 0
+
+
+@pytest.mark.parametrize("is_on_probation", [True, False])
+def test_findings_and_kept_connections_do_not_read_each_others_words(is_on_probation):
+    findings = Findings(
+        is_on_probation=is_on_probation, objections=frozenset("a"), approvals=frozenset("b")
+    )
+    macs = (bytes([2, 0, 0, 0, 0, number]) for number in range(5))
+    offer = Offer(buckets=1, interfaces=tuple(ForwardingInterface(mac=mac, ips=()) for mac in macs))
+    metadata = with_offer(with_report(MARK, Report(findings=findings)), offer_word(offer))
+    assert read_offer(metadata) == offer
+    assert read_report(metadata).findings == findings

@@ -111,4 +111,5 @@ class Administrator(Terminal):
         pushed = re.sub(r"localhost/ferrolb:\S+", f"{REPOSITORY}:{tag}", manifest)
         (self.folder / "dist/ferrolb-pushed.yaml").write_text(pushed)
         (text,) = (one.text for one in blocks("docs/install.md") if one.heading == "Kustomize")
+        text = re.sub(r"(?m)^# ", "", text)  # this reader wants the optional patch
         (self.folder / "kustomization.yaml").write_text(text.replace("TAG", tag))

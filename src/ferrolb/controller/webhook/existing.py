@@ -6,7 +6,6 @@ import asyncio
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.model import array_at
 from ferrolb.platform.kube import (
     ADDRESS_POOLS,
     BFD_PROFILES,
@@ -17,8 +16,12 @@ from ferrolb.platform.kube import (
     NODES,
     ApiError,
     ForbiddenError,
+    ListOptions,
     NotFoundError,
     Resource,
+    decode_answer,
+    decode_node,
+    each_page,
     parse_object,
 )
 from ferrolb.platform.timeouts import timeout
@@ -27,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ferrolb.decisions.admission import Existing
-    from ferrolb.model import Json
+    from ferrolb.model import Json, JsonObject
     from ferrolb.platform.kube import ApiClient
 
 _RESOURCES: Final[Mapping[str, Resource]] = MappingProxyType(
@@ -46,7 +49,9 @@ _RESOURCES: Final[Mapping[str, Resource]] = MappingProxyType(
 )
 
 PATIENCE_S: Final = 4.0
-"""Time limit for reading the objects that a new one is validated against; the API waits 10 s."""
+"""Time limit for reading one kind. A request waits for up to two reads; the API waits 10 s."""
+
+_PAGES: Final = ListOptions(limit=500)
 
 _RETRY_S: Final = 0.2
 
@@ -61,6 +66,9 @@ class ExistingObjects:
     def __init__(self, client: ApiClient, *, namespace: str) -> None:
         self._client = client
         self._namespace = namespace
+        self._turns = {kind: asyncio.Lock() for kind in _RESOURCES}
+        self._queued: dict[str, asyncio.Task[list[Json]]] = {}
+        """For each kind, the read that has not begun yet."""
 
     async def read(self, kinds: Iterable[str]) -> Existing:
         """Return all objects of these kinds in FerroLB's namespace.
@@ -69,8 +77,19 @@ class ExistingObjects:
             ExistingError: they could not be listed within `PATIENCE_S` seconds.
         """
         wanted = tuple(kinds)
-        found = await asyncio.gather(*(self._read(kind) for kind in wanted))
+        found = await asyncio.gather(*(self._read_together(kind) for kind in wanted))
         return dict(zip(wanted, found, strict=True))
+
+    async def _read_together(self, kind: str) -> list[Json]:
+        """Share the next read with other requests. One that is under way may miss a new object."""
+        if kind not in self._queued:
+            self._queued[kind] = asyncio.create_task(self._read_in_turn(kind))
+        return await asyncio.shield(self._queued[kind])
+
+    async def _read_in_turn(self, kind: str) -> list[Json]:
+        async with self._turns[kind]:
+            del self._queued[kind]
+            return await self._read(kind)
 
     async def _read(self, kind: str) -> list[Json]:
         cause = f"no answer in {PATIENCE_S:g} s"
@@ -88,12 +107,19 @@ class ExistingObjects:
     async def _list(self, resource: Resource) -> list[Json]:
         """List one resource's objects; none if its CRD is missing or RBAC forbids the list."""
         path = resource.path(self._namespace if resource.namespaced else None)
+        pages = each_page(self._client, path, _PAGES, what=f"the list {path}")
+        decode = _name_and_labels if resource is NODES else parse_object
         try:
-            items = parse_object(await self._client.list_page(path)).get("items")
+            return [decode(bytes(item)) async for items, _ in pages for item in items]
         except NotFoundError:
             return []
         except ForbiddenError as error:
             if error.right is None:
                 raise
             return []
-        return array_at(items)
+
+
+def _name_and_labels(node: bytes) -> JsonObject:
+    """Return all that a validation needs of a Node, which is a small part of it."""
+    metadata = decode_answer(node, decode_node, what="a Node").metadata
+    return {"metadata": {"name": metadata.name, "labels": {**(metadata.labels or {})}}}

@@ -31,6 +31,17 @@ def test_a_pair_of_events(first, second):
         assert faults_of(case) == [], case
 
 
+@pytest.mark.parametrize(("own_s", "others_s"), [(3, 0.3), (0.3, 3)])
+def test_the_failover_time_of_the_holder_applies(own_s, others_s):
+    world, owner = started(failover_s=others_s)
+    world.failover_times[owner.name] = own_s
+    world.strike(owner, "stopped", 1.0)
+    world.run(10)
+    assert world.holders == [owner]
+    world.strike(owner, "down")
+    assert time_to_move(world, VIP, within_s=5) == pytest.approx(own_s + 0.3, abs=0.3)
+
+
 def test_the_owner_announces_again_when_a_restarted_node_lets_go():
     events = ((0.0, "long silence", 0), (0.36, "crash", 1))
     assert faults_of(case_of("long silence", "crash", (0, 1), seed=1)) == []

@@ -68,7 +68,7 @@ class VipProcess(Process):
             (VIP,),
             inherited=(VIP,) if node in world.holders else (),
             is_routed=world.is_routed,
-            failover_s=world.setup.failover_s,
+            failover_s=world.failover_times.get(node.name, world.setup.failover_s),
             lifetime_s=LIFETIME_S,
             chance=world.random.random,
             node_at=lambda mac: world.by_mac[mac].name if mac in world.by_mac else None,
@@ -162,6 +162,7 @@ class VipWorld(World):
 
     def __init__(self, setup, *, is_routed=False):
         super().__init__(setup)
+        self.failover_times = {}
         self.is_routed, self.doubles, self.lasting = is_routed, [], []
         self._expires_at = {}
         for node in self.nodes.values():

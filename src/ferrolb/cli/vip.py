@@ -6,6 +6,7 @@ Its subcommands are `key`, `manifest`, `unit` and `status`.
 from __future__ import annotations
 
 import json
+import os
 import sys
 from contextlib import closing
 from dataclasses import astuple
@@ -73,8 +74,8 @@ _FLAGS: Final = (
     _flag("--client-key", "Private key for --client-cert.", **_FILE),
     _flag(
         "--failover-time failover_s",
-        "How long a node may be unreachable before failover.",
-        default="0.3s",
+        "How long a node may be unreachable before failover: by default 0.3s, "
+        "or 3s on a virtual machine.",
         **_TIME,
     ),
     _flag(
@@ -210,6 +211,7 @@ def _given_flags(ctx: click.Context) -> list[str]:
 
 
 def _options(flags: dict[str, Any]) -> VipOptions:
+    from ferrolb.platform.runtime import default_failover_time
     from ferrolb.vip import VipOptions
 
     addresses = sorted(flags["addresses"], key=lambda ip: ip.version)
@@ -234,4 +236,6 @@ def _options(flags: dict[str, Any]) -> VipOptions:
         raise click.ClickException(mistake)
     flags |= {name: astuple(flags[name]) for name in ("listen", "api_server")}
     flags["addresses"] = tuple(addresses)
+    if flags["failover_s"] is None:
+        flags["failover_s"], _ = default_failover_time(os.environ)
     return VipOptions(**flags)

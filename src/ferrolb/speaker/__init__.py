@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ferrolb.speaker.firmware import default_failover_time
+from ferrolb.platform.runtime import default_failover_time
 from ferrolb.speaker.options import (
     BGP_TYPES,
     DEFAULT_GOSSIP_PORT,

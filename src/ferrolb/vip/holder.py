@@ -22,7 +22,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import Announce, View
-from ferrolb.decisions.election import RECORDS
+from ferrolb.decisions.election import MARK, RECORDS, Report, with_report
 from ferrolb.decisions.failover import (
     AnnounceAgain,
     Decide,
@@ -135,6 +135,8 @@ class Holder:
         entries = tuple(AddressEntry(text=str(ip), prefixes=(ip_network(ip),)) for ip in addresses)
         self._pools = PoolSet(pools={_POOL: Pool(name=_POOL, entries=entries)})
         self._checks = Checks()
+        self._report = with_report(MARK, Report(failover_s=failover_s)).decode()
+        """Tells the peers this node's failover time, in a speaker's words."""
         self._metadata = b""
         self._is_muted = False
         self._last_checks: LastChecks | None = None
@@ -232,7 +234,9 @@ class Holder:
         return to_send
 
     def _run_machine(self, now: float) -> list[Send | Probe]:
-        words = (*self._checks.state.value, *self.cluster.own, _HOLDS if self.held else "")
+        words = [self._report, *self._checks.state.value, *self.cluster.own]
+        if self.held:
+            words.append(_HOLDS)
         metadata = " ".join(words).encode()
         if metadata != self._metadata:
             self._metadata = metadata

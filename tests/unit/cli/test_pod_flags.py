@@ -2,10 +2,11 @@
 
 import pytest
 
+from ferrolb.cli import vip
 from ferrolb.cli.pod_flags import PodFlags
 from ferrolb.cli.speaker import _options_in_pod, command
 from ferrolb.decisions.failover import Firmware
-from ferrolb.platform.runtime import PodSettings
+from ferrolb.platform.runtime import PodSettings, hypervisor
 
 GOSSIP = ("--namespace=lb", "--node-name=n1", "--ml-bindaddr=10.0.0.1", "--ml-labels=a=b")
 
@@ -43,6 +44,30 @@ def test_the_firmware_chooses_only_the_default(firmware, seconds, tmp_path, monk
     assert options_of().gossip.failover_time_s == seconds
     assert options_of("--failover-time=0.3s").gossip.failover_time_s == 0.3
     assert options_of(failover_time="0.3s").gossip.failover_time_s == 0.3
+
+
+@pytest.mark.parametrize(
+    ("cpu", "seconds"),
+    [
+        ("flags\t\t: fpu hypervisor lahf_lm", 3),
+        ("model name\t: no hypervisor\nflags\t\t: fpu vmx", 0.3),
+        ("Features\t: fp asimd", 0.3),
+    ],
+)
+def test_the_cpu_shows_a_hypervisor_that_the_firmware_hides(cpu, seconds, tmp_path, monkeypatch):
+    (tmp_path / "cpuinfo").write_text(f"processor\t: 0\n{cpu}\n")
+    monkeypatch.setattr(hypervisor, "_CPU_INFO", tmp_path / "cpuinfo")
+    monkeypatch.setattr(hypervisor, "_DMI_FOLDER", tmp_path)
+    assert options_of().gossip.failover_time_s == 0.3  # as in a lab
+    monkeypatch.delenv("FERROLB_DMI_DIR")
+    assert options_of().gossip.failover_time_s == seconds
+    assert time_of_vip() == seconds
+    assert time_of_vip("--failover-time=1s") == 1
+
+
+def time_of_vip(*flags):
+    with vip.command.make_context("vip", ["--address=10.0.0.9", "--peer=10.0.0.1", *flags]) as ctx:
+        return vip._options(ctx.params).failover_s
 
 
 def test_each_annotation_stands_for_its_flag():

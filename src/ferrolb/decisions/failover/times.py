@@ -24,6 +24,7 @@ _HYPERVISORS: Final = (
     "innotek",
     "kubevirt",
     "kvm",
+    "openshift virtualization",
     "openstack",
     "ovirt",
     "parallels",

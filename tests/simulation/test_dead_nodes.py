@@ -67,6 +67,15 @@ def test_a_dead_node_is_found_once_a_second_after_its_failover_time(story):
     assert 1.3 <= mark.at <= 1.6
 
 
+@pytest.mark.parametrize("places", [(0, 1), (0, 2), (0, 3), (0, 1, 2), (0, 2, 4)])
+def test_all_nodes_of_a_dead_host_are_found(places):
+    """`places` are in the ring of watchers, so the third of three neighbours has none left."""
+    ring = sorted(("n1", "n2", "n3", "n4", "n5", "n6"), key=_position)
+    dead = sorted(ring[place] for place in places)
+    story = "; ".join((" ".join(ring), *(f"at 0 off {node}" for node in dead)))
+    assert sorted(mark.node for mark in marks_of(parse_story(story))) == dead
+
+
 def test_a_second_death_is_found_too():
     marks = marks_of(parse_story("n1 n2 n3 n4; at 0 off n2; at 10 off n3"))
     assert [mark.node for mark in marks] == ["n2", "n3"]
@@ -118,6 +127,7 @@ def test_no_generated_story_marks_a_node_that_a_watcher_reaches():
         marks += ((mark, str(story)) for mark in marks_of(replace(story, steps=steps)))
     assert marks
     assert [(mark, story) for mark, story in marks if mark.reached_by] == []
+    assert [(mark, story) for mark, story in marks if mark.emptied] == []
 
 
 @pytest.mark.long

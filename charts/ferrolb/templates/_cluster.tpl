@@ -6,6 +6,15 @@
 {{- if and ($apis.Has "v1/Service") (not ($apis.Has "apps/v1beta1")) }}yes{{ end }}
 {{- end }}
 
+{{/* Takes (list $ name). Not empty if the cluster lacks the namespace: an object in it would fail the release. */}}
+{{- define "ferrolb.lacksNamespace" -}}
+{{- $root := first . }}
+{{- $name := last . }}
+{{- if and (include "ferrolb.hasCluster" $root) (ne $name $root.Release.Namespace) }}
+{{- if not (lookup "v1" "Namespace" "" $name) }}yes{{ end }}
+{{- end }}
+{{- end }}
+
 {{/* Takes (list $ object). Not empty if the object belongs to this release. */}}
 {{- define "ferrolb.isOwn" -}}
 {{- $release := (first .).Release }}

@@ -7,7 +7,9 @@
 {{- $rules := (tpl (.Files.Get "generated/rules.yaml") . | fromYaml).deadEndpoints.cluster }}
 {{- $account := include "ferrolb.account" (list . "controller") }}
 {{- range uniq .Values.dropDeadEndpoints }}
+{{- if not (include "ferrolb.lacksNamespace" (list $ .)) }}
 {{- include "ferrolb.grant" (dict "root" $ "account" $account "suffix" "-dead-endpoints" "rules" $rules "namespace" .) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,17 +1,22 @@
 """A story with `--drop-dead-endpoints`: speakers report, and a controller outside them judges."""
 
 from collections import defaultdict
+from itertools import combinations
 from math import inf
 from typing import NamedTuple
 
 from tests.support.ownership.run import Run
+from tests.unit.decisions.dead_nodes.test_marking_rules import slice_of
 
-from ferrolb.decisions.dead_nodes import Verdicts
+from ferrolb.decisions.dead_nodes import Verdicts, pods_to_mark
 
 STEP_S = 0.05
 
 NEWS_S = 0.2
 """A node's return reaches the controller by the next echo, and then by a write."""
+
+SLICE_LAG_S = 1
+"""A mark shows in the EndpointSlices after this time."""
 
 
 class Mark(NamedTuple):
@@ -19,6 +24,8 @@ class Mark(NamedTuple):
     node: str
     reached_by: list
     """The node's watchers whose pings would have been answered for `NEWS_S`."""
+    emptied: list
+    """The Services that have lost their last ready endpoint. Each pair of nodes has one."""
 
 
 class MarkingRun(Run):
@@ -28,6 +35,7 @@ class MarkingRun(Run):
         self._verdicts = Verdicts()
         self._met = defaultdict(frozenset)
         self._cut_at = {}
+        self._marked_at = {}
         self.at(0.0, self._step)
 
     def _step(self):
@@ -39,9 +47,21 @@ class MarkingRun(Run):
             self._cut_at |= {(each, name): self.now for each in cut}
         for name in self._verdicts.suspects(now=self.now):
             if self._verdicts.witness_of_death(name, now=self.now):
+                emptied = [*self._mark_pods(name)]
                 self._verdicts.close(name)
-                self.marks.append(Mark(self.time, name, self._reaching(working, name)))
+                self.marks.append(Mark(self.time, name, self._reaching(working, name), emptied))
         self.after(STEP_S, self._step)
+
+    def _mark_pods(self, dead):
+        """Yield the Services that this leaves without a ready Pod. No kubelet undoes a mark."""
+        for pair in combinations(self.nodes, 2):
+            marked_at = self._marked_at.setdefault(pair, {})
+            ready = [node for node in pair if self.now < marked_at.get(node, inf) + SLICE_LAG_S]
+            slices = [slice_of("web", ready)]
+            if pods_to_mark(slices, node=dead, services={"web"}, silent=self._verdicts.named):
+                marked_at[dead] = self.now
+            if marked_at.keys() == {*pair}:
+                yield pair
 
     def _report(self, process):
         nodes = process.machine.nodes

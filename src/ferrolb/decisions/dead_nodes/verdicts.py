@@ -1,13 +1,11 @@
-"""Judges by the speakers' reports which node is dead. In doubt none is, and Kubernetes decides.
+"""Judges by the speakers' reports which nodes are dead. In doubt none is, and Kubernetes decides.
 
-A dead node says nothing, whereas both sides of a partition name each other. So a node is dead if:
+A node is dead if a speaker, the *witness*, has confirmed its silence for `SETTLE_S`. Several may
+die together. But the dead say nothing, whereas both sides of a partition name each other. So if a
+node that is named also names a living one, all current reports are void.
 
-1. a speaker, the *witness*, has confirmed its silence for `SETTLE_S`, and names no other node;
-2. for `MEMORY_S`, nobody has named the witness, and the node has named nobody;
-3. no other node has fallen silent in that time and is still named. In a large partition, the
-   witness and the node may both be far from those that the other side names.
-
-A node that was found dead is left out of these rules while it is named, so a second may die.
+Each speaker watches only two nodes. From eight nodes on, those that name and those that are named
+in a partition can therefore be different ones, and then it is taken for deaths.
 """
 
 from __future__ import annotations
@@ -22,8 +20,13 @@ if TYPE_CHECKING:
 SETTLE_S: Final = 1.0
 """A node that is only cut off from the others has named them by then."""
 
-MEMORY_S: Final = 30.0
-"""How long a change of a report counts. A speaker that dies leaves its last report behind."""
+MEMORY_S: Final = 60.0
+"""How long a change of a report counts: a speaker that dies leaves its last report behind.
+
+By then Kubernetes has marked a dead node itself.
+"""
+
+_LONG_AGO: Final = -inf
 
 
 class _Naming(NamedTuple):
@@ -37,62 +40,61 @@ class Verdicts:
     def __init__(self) -> None:
         self._named_at: dict[_Naming, float] = {}
         self._confirmed_at: dict[_Naming, float] = {}
-        self._ended_at: dict[_Naming, float] = {}
-        self._closed: set[NodeName] = set()
-
-    @property
-    def named(self) -> frozenset[NodeName]:
-        """The nodes that any speaker misses."""
-        return frozenset(naming.node for naming in self._named_at)
+        self._closed: set[_Naming] = set()
+        """The namings of nodes that were found dead."""
+        self.named: frozenset[NodeName] = frozenset()
+        """The nodes that a speaker has begun to miss within `MEMORY_S` of the latest report."""
 
     def on_old_report(self, witness: NodeName, report: SilenceReport) -> None:
         """Note a report of unknown age. It can prevent a verdict, but not cause one."""
-        self.on_report(witness, report, now=-inf)
+        _update(self._named_at, witness, report.named, _LONG_AGO)
+        _update(self._confirmed_at, witness, report.confirmed, _LONG_AGO)
 
     def on_report(self, witness: NodeName, report: SilenceReport, *, now: float) -> None:
         """Note a speaker's current report."""
-        ended = _update(self._named_at, witness, report.named, now)
+        _update(self._named_at, witness, report.named, now)
         _update(self._confirmed_at, witness, report.confirmed, now)
-        self._ended_at = {each: at for each, at in self._ended_at.items() if now < at + MEMORY_S}
-        self._ended_at |= dict.fromkeys(ended, now)
-        self._closed &= self.named
+        recent = _recent(self._named_at, now)
+        self.named = frozenset(naming.node for naming in recent)
+        dead = {naming.node for naming in recent & self._closed}
+        self._closed = {
+            naming for naming in self._named_at if naming in self._closed or naming.node in dead
+        }
+        of_living = self._named_at.keys() - self._closed
+        if any(naming.witness in self.named for naming in of_living):
+            self._confirmed_at = dict.fromkeys(self._confirmed_at, _LONG_AGO)
 
     def suspects(self, *, now: float) -> list[NodeName]:
         """Return the nodes that are dead, or may yet be found dead without a further report."""
-        recent = {each.node for each, at in self._confirmed_at.items() if now < at + MEMORY_S}
-        return sorted(recent - self._closed)
+        return sorted({naming.node for naming in _recent(self._confirmed_at, now) - self._closed})
 
     def witness_of_death(self, node: NodeName, *, now: float) -> NodeName | None:
         """Return a speaker whose report shows that a node is dead; None if there is none."""
-        others = [each for each in self._named_at if each.node not in {node, *self._closed}]
-        if any(now < self._named_at[each] + MEMORY_S for each in others):
-            return None
         for naming, since in self._confirmed_at.items():
-            is_due = naming.node == node and SETTLE_S <= now - since < MEMORY_S
-            if is_due and self._is_undisputed(naming, others, since=since):
+            is_due = SETTLE_S <= now - since < MEMORY_S
+            if naming.node == node and is_due and naming not in self._closed:
                 return naming.witness
         return None
 
     def close(self, node: NodeName) -> None:
         """Give no further verdict on this silence: a kubelet that lives has the last word."""
-        if node in self.named:
-            self._closed.add(node)
+        for naming in self._named_at:
+            if naming.node == node:
+                self._closed.add(naming)
+            elif naming.witness == node:  # nobody will take this report back
+                self._named_at[naming] = _LONG_AGO
 
-    def _is_undisputed(self, naming: _Naming, others: list[_Naming], *, since: float) -> bool:
-        witness, node = naming
-        if witness in self._closed or any(each.witness == witness for each in others):
-            return False
-        ended = [each for each, at in self._ended_at.items() if since < at + MEMORY_S]
-        return not any(each.node == witness or each.witness == node for each in (*others, *ended))
+
+def _recent(times: dict[_Naming, float], now: float) -> set[_Naming]:
+    return {naming for naming, since in times.items() if now - since < MEMORY_S}
 
 
 def _update(
     times: dict[_Naming, float], witness: NodeName, nodes: frozenset[NodeName], now: float
-) -> list[_Naming]:
-    """Set the nodes of one witness, keeping the times of known ones; return what has ended."""
+) -> None:
+    """Set the nodes of one witness, keeping the times of known ones."""
     ended = [each for each in times if each.witness == witness and each.node not in nodes]
     for naming in ended:
         del times[naming]
     for node in sorted(nodes):
         times.setdefault(_Naming(witness, node), now)
-    return ended

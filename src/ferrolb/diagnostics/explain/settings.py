@@ -54,7 +54,7 @@ def allow_marking(snapshot: Snapshot, namespace: str) -> str:
     """Return the step that grants the rights of `--drop-dead-endpoints` in a namespace."""
     deployment = _controller_deployment(snapshot)
     if CHART_ANNOTATION in marks_of(deployment):
-        return advice(f"add {namespace} to the chart value dropDeadEndpoints")
+        return advice(f"upgrade the release, with {namespace} in the chart value dropDeadEndpoints")
     installation = snapshot.installation
     account = next((pod.account for pod in installation.controllers), "") or "controller"
     return command(

@@ -14,15 +14,17 @@ def names(*nodes):
     [
         ([(99, "a", "x")], True),
         ([(99.1, "a", "x")], False),
-        ([(69, "a", "x")], False),
+        ([(39, "a", "x")], False),
         ([(99, "a", "x"), (99.9, "a", "")], False),
-        ([(10, "a", "y"), (99, "a", "xy")], False),
-        ([(99, "a", "x"), (99, "b", "y")], False),
+        ([(10, "a", "y"), (99, "a", "xy")], True),
+        ([(99, "a", "x"), (99, "b", "y")], True),
+        ([(99, "a", "x"), (99, "b", "a")], False),
+        ([(98, "a", "x"), (98, "x", "a"), (99, "x", "")], False),
+        ([(10, "b", "a"), (99, "a", "x")], True),
         ([(10, "b", "y"), (99, "a", "x")], True),
         ([(10, "x", "y"), (99, "a", "x")], False),
-        ([(10, "x", "y"), (70, "x", ""), (99, "a", "x")], False),
         ([(10, "x", "y"), (68, "x", ""), (99, "a", "x")], True),
-        ([(10, "b", "a"), (70, "b", ""), (99, "a", "x")], False),
+        ([(10, "b", "a"), (70, "b", ""), (99, "a", "x")], True),
     ],
 )
 def test_verdict_at_100_s(reports, is_dead):
@@ -57,6 +59,20 @@ def test_a_node_that_was_found_dead_is_no_witness():
     verdicts.close("x")
     verdicts.on_report("x", names("b"), now=2)
     assert verdicts.witness_of_death("b", now=4) is None
+
+
+@pytest.mark.parametrize("later", [30, 300])
+@pytest.mark.parametrize(("witness", "node"), [("a", "back"), ("back", "a")])
+def test_the_last_report_of_a_node_that_stays_off_blocks_nothing(witness, node, later):
+    verdicts = Verdicts()
+    verdicts.on_report("off", names("back"), now=0)
+    verdicts.close("back")
+    verdicts.on_report("b", names("off"), now=10)
+    verdicts.close("off")
+    verdicts.on_report(witness, names(node), now=later)
+    assert verdicts.suspects(now=later) == [node]
+    assert verdicts.witness_of_death(node, now=later + 1) == witness
+    assert witness not in verdicts.named
 
 
 def slice_of(service, nodes, family="IPv4", **conditions):

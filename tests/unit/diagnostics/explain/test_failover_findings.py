@@ -86,3 +86,13 @@ def test_a_label_without_effect_is_named(run, label, speakers_report, why):  # n
     speaker = facts(gossip={"port": 7946, "reportsSilence": speakers_report})
     labelled = web(labels={"ferrolb.io/drop-dead-endpoints": label})
     assert why in text_of(run([*OURS, *labelled, state, speaker], "status"))
+
+
+@pytest.mark.parametrize("words", QUESTIONS)
+@pytest.mark.parametrize(("host", "is_told"), [("n2", False), ("worker", True)])
+def test_a_pod_on_a_node_without_a_speaker_is_not_covered(run, words, host, is_told):  # noqa: F811
+    service, endpoints = web(labels={"ferrolb.io/drop-dead-endpoints": "true"})
+    endpoints["endpoints"][-1]["nodeName"] = host
+    speaker = facts(gossip={"port": 7946, "reportsSilence": True})
+    text = text_of(run([*OURS, service, endpoints, speaker], *words))
+    assert (f"on {host} would not be dropped" in text) == is_told

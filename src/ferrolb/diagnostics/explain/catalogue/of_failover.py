@@ -74,6 +74,16 @@ SINGLE_CONTROLLER = Entry(
     remedy="Run [two controllers](high-availability.md).",
 )
 
+NODE_NOT_WATCHED = Entry(
+    "nodeNotWatched",
+    Severity.WARNING,
+    (Kind.SERVICE,),
+    "dead endpoints on {hosts:some} would not be dropped: no speaker runs there",
+    ("run a speaker on each node with Pods of {service:some}; nodeSelectors limit who announces",),
+    meaning="`--drop-dead-endpoints` covers only nodes with a speaker.",
+    remedy="Run speakers there too, or move the Pods.",
+)
+
 POD_STAYS_MARKED = Entry(
     "podStaysMarked",
     Severity.WARNING,

@@ -83,6 +83,7 @@ def _obstacles_to_dropping(decisions: Decisions) -> Iterator[Finding]:
         yield of_failover.DROPPING_IS_OFF(service=keys, why=why)
         return
     yield from _missing_bindings(decisions, keys)
+    yield from _unwatched_nodes(decisions, keys)
     hosts = {pod.node for pod in snapshot.installation.controllers if pod.is_ready and pod.node}
     if len(hosts) == 1:
         yield of_failover.SINGLE_CONTROLLER(service=keys, host=min(hosts))
@@ -104,6 +105,16 @@ def _missing_bindings(decisions: Decisions, keys: list[ServiceKey]) -> Iterator[
         if any(f"(namespace {namespace})" in line for line in filter(is_about_marking, lines)):
             fix = allow_marking(snapshot, namespace)
             yield of_failover.MAY_NOT_MARK_PODS(service=[*own], namespace=namespace, fix=fix)
+
+
+def _unwatched_nodes(decisions: Decisions, keys: list[ServiceKey]) -> Iterator[Finding]:
+    snapshot = decisions.snapshot
+    with_speaker = snapshot.installation.speakers.keys() | decisions.facts.keys()
+    for key in keys:
+        endpoints = snapshot.endpoints.get(key)
+        hosts = sorted({*endpoints.ready} - with_speaker) if endpoints else []
+        if hosts:
+            yield of_failover.NODE_NOT_WATCHED(service=[key], hosts=hosts)
 
 
 def _staying_marks(decisions: Decisions) -> Iterator[Finding]:

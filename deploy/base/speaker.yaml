@@ -122,7 +122,7 @@ spec:
             failureThreshold: 75
           resources:
             requests:
-              cpu: 20m
+              cpu: 100m
               memory: 64Mi
             limits:
               memory: 512Mi

@@ -19,10 +19,10 @@ def service_writes(cluster):
 
 
 def with_cpu_request(objects):
-    """As docs/migrating.md advises for busy nodes: a starting Pod stalls a speaker without one."""
+    """As docs/migrating.md says: a starting Pod stalls a speaker without one."""
     (speakers,) = (one for one in objects if one["kind"] == "DaemonSet")
     (speaker,) = speakers["spec"]["template"]["spec"]["containers"]
-    speaker["resources"] = {"requests": {"cpu": "20m"}}
+    speaker["resources"] = {"requests": {"cpu": "100m"}}
     return objects
 
 

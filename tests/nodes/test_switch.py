@@ -7,6 +7,7 @@ that of the programs in `FERROLB_METALLB_DIR`.
 
 import json
 import re
+from textwrap import dedent
 
 import pytest
 from tests.nodes.conftest import IMAGE, PATIENCE, PROGRAMS, ROOT, TAG, running_nodes, wait_installed
@@ -93,11 +94,12 @@ def test_switch_and_way_back_lose_no_request_and_change_no_address(tmp_path):
         former, theirs = templates(cluster), images(cluster)
 
         swap = documented("Swap the images")
-        assert paste(cluster, documented("Move from MetalLB, and back")).splitlines() == [
-            f"MetalLB {VERSION[1:]} in metallb-system can be switched: no obstacle.",
-            "Do:",
-            *(f"  {line}" for line in swap.replace("$TAG", TAG).splitlines()),
-        ]
+        found, _, steps = paste(cluster, documented("Move from MetalLB, and back")).partition(
+            "Do:\n"
+        )
+        assert f"MetalLB {VERSION[1:]} in metallb-system can be switched: 1 remark." in found
+        assert "requests less than 100m of CPU" in found
+        assert dedent(steps).strip() == swap.replace("$TAG", TAG)
         switch(cluster, web, swap, set(PROGRAMS.values()))
 
         # now the previous revision is no longer MetalLB's
@@ -106,6 +108,8 @@ def test_switch_and_way_back_lose_no_request_and_change_no_address(tmp_path):
         back = paste(cluster, documented("Go back")).partition("Do:\n")[2]
         assert len(back.splitlines()) == 2
         switch(cluster, web, back, theirs)
+        _, of_speaker = former
+        of_speaker["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "100m"}}  # it stays
         assert templates(cluster) == former
         wait_agreement(cluster)
 

@@ -381,7 +381,11 @@ def test_published_manifests_have_exactly_their_obstacles(pattern):
     paths = sorted(FOLDER.glob(pattern))
     assert paths
     for path in paths:
-        assert codes_of(check(path)) == set(PUBLISHED[pattern].split()), path
+        answer = check(path)
+        expected = set(PUBLISHED[pattern].split())
+        if "speaker" in answer.get("details", {}).get("images", ()):
+            expected.add("cpuRequest")  # none of MetalLB's speakers requests CPU
+        assert codes_of(answer) == expected, path
 
 
 @needs_manifests
@@ -389,7 +393,7 @@ def test_published_manifests_have_exactly_their_obstacles(pattern):
 def test_metallbs_own_frr_configurations_matter_only_without_frr_k8s(tmp_path, mode, code):
     (tmp_path / "metallb.yaml").symlink_to(FOLDER.resolve() / f"metallb-v0.16.1-{mode}.yaml")
     (tmp_path / "bgp.yaml").write_text(yaml.safe_dump_all(left_by_metallb("n1")))
-    assert check(tmp_path)["code"] == code
+    assert check(tmp_path, "--ignore=cpuRequest")["code"] == code
 
 
 def test_metallb_from_a_mirror_named_after_us_is_not_already_switched(saved):

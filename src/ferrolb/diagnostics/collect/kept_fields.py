@@ -348,7 +348,7 @@ _OWN_CONTAINER: Final = only(
     command=_own_words,
     args=_own_words,
     env=_items(bool, _own_variable),
-    resources=only(limits=only("memory")),
+    resources=only(limits=only("cpu memory"), requests=only("cpu memory")),
     ports=only("name containerPort"),
     livenessProbe=_PROBE,
     readinessProbe=_PROBE,

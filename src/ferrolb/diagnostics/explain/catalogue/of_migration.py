@@ -124,6 +124,26 @@ MEMORY_LIMIT = Entry(
     remedy="Raise it.",
 )
 
+CPU_LIMIT = Entry(
+    "cpuLimit",
+    Severity.WARNING,
+    (),
+    "the {program} may start too slowly for its liveness probe: its CPU limit is below {needed}",
+    (Run(),),
+    meaning="A CPU limit is below what FerroLB needs.",
+    remedy="Raise it.",
+)
+
+CPU_REQUEST = Entry(
+    "cpuRequest",
+    Severity.WARNING,
+    (),
+    "a failover to a busy node would be slow: the {program} requests less than {needed} of CPU",
+    (Run(),),
+    meaning="The speaker requests too little CPU for a fast failover.",
+    remedy="[Request more](migrating.md#swap-the-images).",
+)
+
 MANAGED_BY_OPERATOR = Entry(
     "managedByOperator",
     Severity.WARNING,

@@ -15,6 +15,7 @@ from ferrolb.diagnostics.explain.catalogue import Finding, of_answers, of_migrat
 from ferrolb.diagnostics.explain.checks.check import as_causes, counted, ranked
 from ferrolb.diagnostics.explain.migration import (
     attributes,
+    cpu,
     deletions,
     losses,
     releases,
@@ -69,6 +70,7 @@ _CHECKS: Final = (
     (services.announcers, ()),
     (services.addresses, (POOL_KIND,)),
     (services.old_annotations, ()),
+    (cpu.shortages, ()),
 )
 """The checks before a switch from MetalLB, each with the Kubernetes kinds that it needs.
 
@@ -126,7 +128,7 @@ def check_migration(migration: Migration, *, ignore: Collection[str], is_live: b
         + ("is not ready for the switch" if severity is Severity.ERROR else "can be switched")
         + f": {counted(findings) or 'no obstacle'}{ignored}.",
         causes=as_causes(findings),
-        do=() if severity is Severity.ERROR else tuple(_switch_steps(migration)),
+        do=() if severity is Severity.ERROR else (*cpu.steps(migration), *_switch_steps(migration)),
         unknown=_unchecked_items(migration),
         details={
             "images": {workload.ref.name: workload.pod.image for workload in migration.workloads}

@@ -33,7 +33,7 @@ def pack_metallb(folder: Path) -> tuple[Path, Path]:
 
     manifest = real_metallb.METALLB_MANIFEST
     if not manifest.exists():
-        raise BenchError(f"{manifest} is missing; FERROLB_MANIFESTS names its folder")
+        raise BenchError(f"{manifest} is missing: run `make manifests`")
     try:
         return real_metallb.write_metallb_images(folder), manifest
     except FileNotFoundError as error:

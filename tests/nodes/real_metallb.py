@@ -13,10 +13,10 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from tests.nodes.conftest import MACHINE, ROOT, wait_installed
+from tests.nodes.conftest import MACHINE, wait_installed
 from tests.nodes.metallb_manifests import wait_webhooks
 from tests.support.lab_cluster import LabCluster
-from tests.support.metallb_published import FOLDER
+from tests.support.metallb_published import FOLDER, REFERENCE
 
 from ferrolb.sandbox.oci import Image, ImageConfig, pack_layer, write_archive
 
@@ -28,13 +28,11 @@ def _version() -> str:
         done = subprocess.run([controller], env={}, capture_output=True, text=True, check=False)
         if found := re.search(r'"version":"([\d.]+)"', done.stdout):
             return f"v{found[1]}"
-    return "v0.16.2"
+    return REFERENCE
 
 
 VERSION = _version()
 METALLB_MANIFEST = FOLDER / f"metallb-{VERSION}-native.yaml"
-if not METALLB_MANIFEST.exists():  # the folder in FERROLB_MANIFESTS may lack the newest release
-    METALLB_MANIFEST = ROOT / "build" / "manifests" / METALLB_MANIFEST.name
 
 needs_metallb = pytest.mark.skipif(
     not os.environ.get("FERROLB_METALLB_DIR") or not METALLB_MANIFEST.exists(),

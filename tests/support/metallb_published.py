@@ -1,24 +1,24 @@
 """MetalLB's published manifests, where this machine has them: they are not part of the repository.
 
-`make manifests` downloads them, unless `FERROLB_MANIFESTS` names their folder. That folder may also
-have `operator/`, with recordings of what MetalLB's operator installs; each adds a case.
+`make manifests` downloads them, or copies them from the folder in `FERROLB_MANIFESTS`. That folder
+may also have `operator/`, with recordings of what MetalLB's operator installs; each adds a case.
 """
 
-import os
 import re
 from pathlib import Path
 from typing import Any, Final
 
 import yaml
 
-FOLDER: Final = Path(
-    os.environ.get("FERROLB_MANIFESTS") or Path(__file__).parents[2] / "build" / "manifests"
-)
+REFERENCE: Final = "v0.16.2"
+"""The release that tests use unless they are about an older one."""
+
+FOLDER: Final = Path(__file__).parents[2] / "build" / "manifests"
 MISSING: Final = f"MetalLB's manifests are not in {FOLDER}: run `make manifests`"
 
 
 def published(name: str) -> list[dict[str, Any]]:
-    """Return the objects of a manifest, such as `v0.16.1-native`; none if it is not here."""
+    """Return the objects of a manifest, such as `v0.16.2-native`; none if it is not here."""
     path = FOLDER / f"metallb-{name}.yaml"
     if not path.exists():
         return []

@@ -53,11 +53,8 @@ def test_a_part_in_the_background_has_its_own_temporary_folder(tmp_path):
     assert not folder.exists()
 
 
-@pytest.mark.parametrize(
-    ("served", "named", "error"),
-    [("right", "", ""), ("wrong", "", "checksum"), ("right", "empty", "missing or changed")],
-)
-def test_a_manifest_is_kept_only_with_its_checksum(tmp_path, served, named, error):
+def fetch_manifests(tmp_path, *, served, named=""):
+    """Run the script for one manifest, whose checksum is that of the text `right`."""
     script = shutil.copy(ROOT / "scripts/fetch_manifests.sh", tmp_path)
     checksum = hashlib.sha256(b"right").hexdigest()
     (tmp_path / "manifests.sha256").write_text(f"{checksum}  {MANIFEST}\n")
@@ -65,6 +62,30 @@ def test_a_manifest_is_kept_only_with_its_checksum(tmp_path, served, named, erro
     for name, text in {"go": "exit 1", "curl": curl}.items():
         (tmp_path / name).write_text(f"#!/bin/bash\n{text}\n")
         (tmp_path / name).chmod(0o755)
-    done = run(script, "out", cwd=tmp_path, path=f"{tmp_path}:/usr/bin", FERROLB_MANIFESTS=named)
+    return run(script, "out", cwd=tmp_path, path=f"{tmp_path}:/usr/bin", FERROLB_MANIFESTS=named)
+
+
+@pytest.mark.parametrize("named", ["mine", "out"])
+def test_a_named_folder_gives_its_recordings_and_what_it_lacks_is_downloaded(tmp_path, named):
+    (tmp_path / named / "operator").mkdir(parents=True)
+    (tmp_path / named / "operator/native.yaml").write_text("recorded")
+    assert fetch_manifests(tmp_path, served="right", named=named).returncode == 0
+    assert (tmp_path / "out" / MANIFEST).read_text() == "right"
+    assert (tmp_path / "out/operator/native.yaml").read_text() == "recorded"
+    assert not (tmp_path / "mine" / MANIFEST).exists()
+
+
+@pytest.mark.parametrize(
+    ("served", "local", "error"),
+    [
+        ("right", "", ""),
+        ("wrong", "", "checksum"),
+        ("wrong", "right", ""),
+        ("right", "wrong", "checksum"),
+    ],
+)
+def test_a_manifest_is_kept_only_with_its_checksum(tmp_path, served, local, error):
+    (tmp_path / MANIFEST).write_text(local)
+    done = fetch_manifests(tmp_path, served=served, named="." if local else "")
     assert error in done.stderr
     assert (done.returncode == 0) == (tmp_path / "out" / MANIFEST).exists() == (not error)

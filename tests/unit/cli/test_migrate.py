@@ -9,7 +9,7 @@ from tests.support.checking import ask, codes_of
 from tests.support.cluster import advertisement, node, pool, service
 from tests.support.frr_k8s_cluster import left_by_metallb
 from tests.support.installers import ROOT, objects_in
-from tests.support.metallb_published import FOLDER, MISSING
+from tests.support.metallb_published import FOLDER, MISSING, REFERENCE
 from tests.support.saved import ask_saved
 from tests.unit.diagnostics.explain.test_rules import annotated, holding
 
@@ -387,7 +387,7 @@ def test_published_manifests_have_exactly_their_obstacles(pattern):
 @needs_manifests
 @pytest.mark.parametrize(("mode", "code"), [("frr-k8s", "works"), ("native", "sameRouter")])
 def test_metallbs_own_frr_configurations_matter_only_without_frr_k8s(tmp_path, mode, code):
-    (tmp_path / "metallb.yaml").symlink_to(FOLDER.resolve() / f"metallb-v0.16.1-{mode}.yaml")
+    (tmp_path / "metallb.yaml").symlink_to(FOLDER.resolve() / f"metallb-{REFERENCE}-{mode}.yaml")
     (tmp_path / "bgp.yaml").write_text(yaml.safe_dump_all(left_by_metallb("n1")))
     assert check(tmp_path)["code"] == code
 

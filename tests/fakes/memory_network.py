@@ -10,7 +10,14 @@ from types import SimpleNamespace
 from ferrolb.platform.net import FrameDriver, KernelInterface
 from ferrolb.protocols.arp_ndp import Claimed
 from ferrolb.protocols.bgp import AddressFamily, SessionUp
-from ferrolb.protocols.gossip import Member, MemberJoined, MemberLeft, MemberState, MemberUpdated
+from ferrolb.protocols.gossip import (
+    ForeignKeys,
+    Member,
+    MemberJoined,
+    MemberLeft,
+    MemberState,
+    MemberUpdated,
+)
 
 
 @dataclass
@@ -98,7 +105,7 @@ class Frames(FrameDriver):
 class Membership:
     """Every member knows all others, and their news, at once."""
 
-    has_older_members = True  # as without a key
+    foreign_keys = ForeignKeys.USUAL  # as without a key
 
     def __init__(self, _settings, *, name, address, meta, **_):
         self.address, self.drivers = address, HOST.get()[0].gossip

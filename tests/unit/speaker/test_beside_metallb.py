@@ -14,6 +14,7 @@ from tests.support.observing import endpoints
 from ferrolb.decisions.election import elect
 from ferrolb.protocols.gossip import (
     LAN,
+    ForeignKeys,
     ForeignKeysChanged,
     SocketAddress,
 )
@@ -53,10 +54,11 @@ def configure(cluster):
 
 @pytest.mark.parametrize("profile", FailoverProfile)
 @pytest.mark.parametrize(
-    ("is_older", "owner", "sharing"), [(True, BY_HASH, 1), (False, PREFERRED, 0)]
+    ("shown", "owner", "sharing"),
+    [(ForeignKeys.USUAL, BY_HASH, 1), (ForeignKeys.ALTERNATIVE, PREFERRED, 0)],
 )
 def test_selectors_count_until_a_member_shows_the_older_key(
-    monkeypatch, profile, is_older, owner, sharing
+    monkeypatch, profile, shown, owner, sharing
 ):
     replace_sockets_with_segment(monkeypatch)
 
@@ -71,13 +73,13 @@ def test_selectors_count_until_a_member_shows_the_older_key(
             cluster.start_speaker("n2")
             await asyncio.sleep(10)
 
-            monkeypatch.setattr(FastMembership, "has_older_members", None)
+            monkeypatch.setattr(FastMembership, "foreign_keys", ForeignKeys.UNKNOWN)
             metallb = metallb_member(cluster)
             cluster.tasks["n3"] = group.create_task(Gossip(metallb, on_event=lambda _: None).run())
             await asyncio.sleep(1)
             assert list(cluster.answering(IP)) == [PREFERRED]
 
-            monkeypatch.setattr(FastMembership, "has_older_members", is_older)
+            monkeypatch.setattr(FastMembership, "foreign_keys", shown)
             metallb.broadcast(ForeignKeysChanged())
             await asyncio.sleep(3)
             assert list(cluster.answering(IP)) == [owner]

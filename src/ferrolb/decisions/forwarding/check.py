@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.election import Findings, node_id
 from ferrolb.decisions.forwarding.context import Context
-from ferrolb.decisions.forwarding.probation import Probation, ProbationStage
+from ferrolb.decisions.forwarding.probation import Probation, ProbationAnswer, ProbationStage
 from ferrolb.decisions.forwarding.probes import Probes, Turn
 from ferrolb.decisions.forwarding.segments import Segments
 from ferrolb.decisions.forwarding.signs import Sign, Signs
@@ -100,8 +100,8 @@ class ForwardingCheck:
             missed=frozenset(host for hosts in self._segments.missed.values() for host in hosts),
             reached=frozenset(self._segments.reached),
             is_on_probation=self.probation.is_running,
-            approvals=self._probes.answered(is_approved=True),
-            objections=self._probes.answered(is_approved=False),
+            approvals=self._probes.answered(ProbationAnswer.APPROVAL),
+            objections=self._probes.answered(ProbationAnswer.OBJECTION),
         )
 
     @property

@@ -28,6 +28,15 @@ PROBATION_S: Final = 300.0
 """The longest wait in all. Cilium has needed two minutes on an overloaded machine."""
 
 
+class ProbationAnswer(Enum):
+    """What a prober says about a node."""
+
+    NONE = auto()
+    """The node is not on probation, or the probes have no result yet."""
+    OBJECTION = auto()
+    APPROVAL = auto()
+
+
 class ProbationStage(Enum):
     """How far the probation has come."""
 

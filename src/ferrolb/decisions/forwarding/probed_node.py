@@ -17,6 +17,7 @@ from ferrolb.decisions.config import MAX_FACTS, LaneFacts
 from ferrolb.decisions.election import ProbeResults, node_id
 from ferrolb.decisions.forwarding.jobs import ROUND_S
 from ferrolb.decisions.forwarding.lanes import with_shorter
+from ferrolb.decisions.forwarding.probation import ProbationAnswer
 from ferrolb.decisions.forwarding.samples import REVIEW_ROUNDS, Sample
 from ferrolb.decisions.forwarding.trials import PROOF, SILENT
 from ferrolb.model import AddressRanges, FaultCause, ProbeOutcome
@@ -63,8 +64,7 @@ class ProbedNode:
         self.name = name
         self.entrances: Mapping[Entrance, Neighbour] = {}
         self.samples: dict[Lane, Sample] = {}
-        self.is_approved: bool | None = None
-        """The answer to a node on probation; None without one."""
+        self.probation_answer = ProbationAnswer.NONE
 
     @property
     def _has_speaker(self) -> bool:
@@ -304,21 +304,21 @@ class ProbedNode:
         ]
 
     def _follow_probation(self) -> None:
-        """Update `is_approved`. An approval is final."""
+        """Update `probation_answer`. An approval is final."""
         peer = self._ctx.peers.get(self.name)
         if peer is None or not peer.findings.is_on_probation:
             self._end_probation()
             return
         trials = [trial for _, trial in self._trials()]
         for trial in trials:
-            trial.set_probation(is_running=not self.is_approved)
+            trial.set_probation(is_running=self.probation_answer is not ProbationAnswer.APPROVAL)
         if any(trial.objects for trial in trials):
-            self.is_approved = False
+            self.probation_answer = ProbationAnswer.OBJECTION
         elif trials and not any(trial.is_undecided for trial in trials):
-            self.is_approved = True
+            self.probation_answer = ProbationAnswer.APPROVAL
 
     def _end_probation(self) -> None:
-        self.is_approved = None
+        self.probation_answer = ProbationAnswer.NONE
         for _, trial in self._trials():
             trial.set_probation(is_running=False)
 

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.forwarding.context import Context
     from ferrolb.decisions.forwarding.jobs import Syn
     from ferrolb.decisions.forwarding.lanes import Lane
+    from ferrolb.decisions.forwarding.probation import ProbationAnswer
     from ferrolb.decisions.forwarding.samples import Sample
     from ferrolb.decisions.forwarding.segments import Segments
     from ferrolb.decisions.forwarding.trials import Batch, Trial
@@ -116,10 +117,10 @@ class Probes:
             sample.record(batch, own, sent_at=self._sent_at[-1])
         self._round = {}
 
-    def answered(self, *, is_approved: bool) -> frozenset[str]:
+    def answered(self, answer: ProbationAnswer) -> frozenset[str]:
         """Return the `node_id` of the nodes on probation that get this answer."""
         nodes = self._current.values()
-        return frozenset(node_id(node.name) for node in nodes if node.is_approved is is_approved)
+        return frozenset(node_id(node.name) for node in nodes if node.probation_answer is answer)
 
     def deserted(self) -> list[NodeName]:
         """Return the nodes that keep addresses without a speaker, but no longer serve."""

@@ -36,6 +36,7 @@ from ferrolb.protocols.gossip.keyring import (
     hashed_key,
 )
 from ferrolb.protocols.gossip.membership import Membership
+from ferrolb.protocols.gossip.peer_keys import ForeignKeys
 from ferrolb.protocols.gossip.port_check import Transport
 from ferrolb.protocols.gossip.settings import LAN, WAN, GossipSettings, parse_settings
 from ferrolb.protocols.gossip.values import (
@@ -77,6 +78,7 @@ __all__ = [
     "DeathDenied",
     "DropReason",
     "Event",
+    "ForeignKeys",
     "ForeignKeysChanged",
     "GossipError",
     "GossipSettings",

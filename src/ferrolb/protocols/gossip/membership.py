@@ -25,6 +25,7 @@ from ferrolb.protocols.gossip.messages import (
     User,
     encode_message,
 )
+from ferrolb.protocols.gossip.peer_keys import ForeignKeys
 from ferrolb.protocols.gossip.pings import Pings
 from ferrolb.protocols.gossip.port_check import PortCheck, Transport
 from ferrolb.protocols.gossip.prober import Prober
@@ -117,7 +118,7 @@ class Membership:
         self._detector: FailureDetector | None = None
         self._lifelines: Lifelines | None = None
         self._suspects: frozenset[NodeName] = frozenset()
-        self._had_older_members = self.has_older_members
+        self._reported_keys = self.foreign_keys
         self._gossip_phase = 0.0
 
     @property
@@ -189,12 +190,9 @@ class Membership:
         return self._roster.members
 
     @property
-    def has_older_members(self) -> bool | None:
-        """Whether a member without metadata may lack the keyring's alternative key.
-
-        None while there are such members and none has shown its key: usually for a round trip.
-        """
-        return self._context.keys.has_older_members
+    def foreign_keys(self) -> ForeignKeys:
+        """Which keys the members without metadata have shown."""
+        return self._context.keys.foreign_keys
 
     @property
     def drops(self) -> Mapping[DropReason, int]:
@@ -521,11 +519,11 @@ class Membership:
 
     def _follow_keys(self, *, now: float) -> None:
         self._context.keys.expire(now=now)
-        has_older_members = self.has_older_members
-        if has_older_members is None:
+        foreign_keys = self.foreign_keys
+        if foreign_keys is ForeignKeys.UNKNOWN:
             self._streams.ask_for_keys(now=now)
-        if has_older_members is not self._had_older_members:
-            self._had_older_members = has_older_members
+        if foreign_keys is not self._reported_keys:
+            self._reported_keys = foreign_keys
             self._context.tell(ForeignKeysChanged())
 
     def _report_suspects(self, *, now: float) -> None:

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
+from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -20,6 +21,17 @@ if TYPE_CHECKING:
 
 GUESTS_MAX: Final = 128
 """The most non-members whose key is remembered; a replayed datagram can have any source."""
+
+
+class ForeignKeys(Enum):
+    """What is known about the keys of the members without metadata."""
+
+    UNKNOWN = auto()
+    """There are such members, and none has shown its key: usually for a round trip."""
+    USUAL = auto()
+    """At least one uses the usual key, or there is no alternative."""
+    ALTERNATIVE = auto()
+    """All that have shown a key use the alternative, or there is no such member."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -44,13 +56,13 @@ class PeerKeys:
         self._guests: dict[SocketAddress, float] = {}
 
     @property
-    def has_older_members(self) -> bool | None:
-        """Whether a foreign member may lack the alternative; None until one has shown its key."""
+    def foreign_keys(self) -> ForeignKeys:
+        """Which keys the foreign members have shown."""
         if self._alternative is None or self._foreign[self._usual]:
-            return True
+            return ForeignKeys.USUAL
         if self._foreign[None] and not self._foreign[self._alternative]:
-            return None
-        return False
+            return ForeignKeys.UNKNOWN
+        return ForeignKeys.ALTERNATIVE
 
     def keyring_for(self, address: SocketAddress) -> Keyring | None:
         """Return what to encrypt with. A foreign member is at first taken to be like the others."""
@@ -59,7 +71,7 @@ class PeerKeys:
             return self._alternative if address in self._guests else self._usual
         if peer.keyring is not None:
             return peer.keyring
-        if peer.is_foreign and self.has_older_members is False:
+        if peer.is_foreign and self.foreign_keys is ForeignKeys.ALTERNATIVE:
             return self._alternative
         return self._usual
 

@@ -207,7 +207,7 @@ class CrashRefuted:
 
 @dataclass(frozen=True, slots=True)
 class ForeignKeysChanged:
-    """`Membership.has_older_members` has changed."""
+    """`Membership.foreign_keys` has changed."""
 
 
 Event: TypeAlias = (

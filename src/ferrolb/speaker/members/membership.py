@@ -24,6 +24,7 @@ from ferrolb.platform.telemetry import get_logger
 from ferrolb.protocols.gossip import (
     CrashRefuted,
     DeathDenied,
+    ForeignKeys,
     ForeignKeysChanged,
     JoinFailed,
     JoinSucceeded,
@@ -194,7 +195,7 @@ class Members:
 
         The first one counts once it has shown its key, so that the rules do not change twice.
         """
-        return self._membership.has_older_members is True
+        return self._membership.foreign_keys is ForeignKeys.USUAL
 
     def publish(self, metadata: bytes, *, is_urgent: bool) -> None:
         """Gossip as much of this speaker's metadata as fits, and pass on the full text."""
@@ -379,7 +380,7 @@ class Members:
 
     def _note_joined(self) -> None:
         """Let the start go on, once it is known by which rules the members elect."""
-        if self._membership.has_older_members is not None:
+        if self._membership.foreign_keys is not ForeignKeys.UNKNOWN:
             self.discovery.joined.set()
 
     def _remember(self, member: Member) -> None:

@@ -8,12 +8,16 @@ import pytest
 from tests.support.gossip_network import GossipNetwork, address_of, keyring_of
 
 from ferrolb.model import NodeName
-from ferrolb.protocols.gossip import LAN, JoinFailed, Keyring, Membership, derive_key
+from ferrolb.protocols.gossip import LAN, ForeignKeys, JoinFailed, Keyring, Membership, derive_key
 from ferrolb.protocols.gossip.messages import Ping, encode_message
 from ferrolb.speaker.members.settings import read_keyring
 from ferrolb.speaker.options import GossipOptions
 
 OURS, EARLIER, OLD, NEW = "this release", "FerroLB 0.9.0", "MetalLB 0.16.1", "MetalLB 0.16.2"
+
+
+def keys_beside(*releases):
+    return ForeignKeys.USUAL if OLD in releases else ForeignKeys.ALTERNATIVE
 
 
 class Releases(GossipNetwork):
@@ -73,7 +77,7 @@ class Releases(GossipNetwork):
             assert not [event for _, event in host.events if isinstance(event, JoinFailed)]
             assert not host.membership.blocked_transports
             if release == OURS:
-                assert host.membership.has_older_members is (OLD in self.releases.values())
+                assert host.membership.foreign_keys is keys_beside(*self.releases.values())
                 assert "undecryptable" not in host.membership.drops
 
 
@@ -127,7 +131,7 @@ def test_the_release_of_a_member_known_by_hearsay_is_found_out_at_once(network, 
     network.start(2, OURS, 1)
     late = network.start(3, OURS, 2, seconds=0.03)
     assert late.live == {"n1", "n2", "n3"}
-    assert late.membership.has_older_members is (release == OLD)
+    assert late.membership.foreign_keys is keys_beside(release)
 
 
 def test_pings_are_relayed_from_one_key_to_the_other(network):

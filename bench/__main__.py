@@ -15,7 +15,7 @@ from bench.planned import run as planned_work
 from bench.planned import table as planned_table
 from bench.planned.columns import COLUMNS
 from bench.planned.events import EVENTS
-from bench.programs import ROOT, BenchError, has_metallb, metallb_program
+from bench.programs import ROOT, BenchError, has_metallb, metallb_program, metallb_version
 from bench.run import run
 from bench.saved import Saved
 from bench.servers import Server
@@ -34,11 +34,11 @@ PLANNED: Final = "planned"
 @click.command(
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
     epilog="""\b
-MetalLB v0.16.1 is measured too if FERROLB_METALLB_DIR names a folder with its programs `controller`
-and `speaker`. For real nodes, FERROLB_MANIFESTS names one with metallb-v0.16.1-native.yaml.
+MetalLB is measured too if FERROLB_METALLB_DIR names a folder with its programs `controller` and
+`speaker`. Use its newest release. Real nodes also need `make manifests`.
 \b
-Each step's results are kept until FerroLB's source code, Python, Kubernetes or the machine changes,
-so an interrupted run resumes. A step that fails is reported and left out; the exit status is 1.
+Each step's results are kept until FerroLB's code, MetalLB, Python, Kubernetes or the machine
+changes, so an interrupted run resumes. A failed step is reported and left out, with exit status 1.
 \b
 The case `trouble` runs only if it is named, and alone. It measures what bench/trouble/results.jsonl
 lacks for the present code, and writes its table into the page. With --quick or --runs, its results
@@ -134,7 +134,7 @@ def main(  # noqa: PLR0913 - one for each option
     results: Path,
 ) -> None:
     """Measure controller and speakers beside MetalLB's, and print the tables."""
-    _check_metallb()
+    metallb = _checked_metallb()
     if cases != (PLANNED,) and (PLANNED in cases or columns or events or image):
         raise click.UsageError("`planned` runs alone; only it has --column, --event and --image")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
@@ -146,6 +146,7 @@ def main(  # noqa: PLR0913 - one for each option
             runs=runs or sizes.faults,
             is_anew=anew,
             labs=labs,
+            metallb=metallb,
         )
         if quick or runs:
             _trouble(plan, Results(results / "trouble.jsonl"), page, kept_only=kept_only)
@@ -164,7 +165,7 @@ def main(  # noqa: PLR0913 - one for each option
             _planned(work, results / "planned.jsonl", page)
         _planned(work, planned_results.PUBLISHED, page or PAGE)
     wanted = list(steps(cases or CASES, runs=runs or sizes.repeats, has_metallb=has_metallb()))
-    saved = Saved(results, sizes, has_metallb=has_metallb())
+    saved = Saved(results, sizes, metallb=metallb)
     if not kept_only:
         run([step for step in wanted if cases or not saved.get(step)], sizes, saved)
     done = {step: result for step in wanted if (result := saved.get(step))}
@@ -180,10 +181,12 @@ def main(  # noqa: PLR0913 - one for each option
     sys.exit(bool(missing))
 
 
-def _check_metallb() -> None:
+def _checked_metallb() -> str:
+    """Return MetalLB's release; empty if it is not to be measured."""
     try:
         for name in ("controller", "speaker") if has_metallb() else ():
             metallb_program(name)
+        return metallb_version()
     except BenchError as error:
         raise click.UsageError(str(error)) from None
 

@@ -85,6 +85,7 @@ def _circumstances(results: Collection[Done]) -> dict[str, object]:
     return {
         "date": min(result.date for result in results),
         "commit": " and ".join(sorted({result.commit for result in results})),
+        "metallb": " and ".join(sorted({result.metallb for result in results})) or "(not measured)",
         "minutes": took_s / 60,
         "others_cores": sum(result.others_cores * result.took_s for result in results) / took_s,
         "python": python(),

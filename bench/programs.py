@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 import subprocess
 import sys
 import time
@@ -144,6 +145,27 @@ def metallb_program(name: str) -> Path:
     if not os.access(program, os.X_OK):
         raise BenchError(f"FERROLB_METALLB_DIR: {program} is missing or not executable")
     return program
+
+
+def metallb_version() -> str:
+    """Return the release of MetalLB's programs, such as `v0.16.2`; empty without them.
+
+    The controller logs it, and then exits because it has no environment.
+
+    Raises:
+        BenchError: the controller cannot be run, or names no release.
+    """
+    if not has_metallb():
+        return ""
+    controller = metallb_program("controller")
+    try:
+        done = subprocess.run([controller], env={}, capture_output=True, text=True, check=False)
+    except OSError as error:
+        raise BenchError(f"FERROLB_METALLB_DIR: {error}") from error
+    found = re.search(r'"version":"([\d.]+)"', done.stdout)
+    if not found:
+        raise BenchError(f"FERROLB_METALLB_DIR: {controller} logs no version; use a release")
+    return f"v{found[1]}"
 
 
 def metallb_speaker() -> Path | None:

@@ -24,7 +24,7 @@ def run(steps: Sequence[Step], sizes: Sizes, saved: Saved) -> None:
         progress.step(title)
         saved.drop(step)
         try:
-            done = _measure(step, sizes, progress)
+            done = _measure(step, sizes, progress, metallb=saved.metallb)
         except Exception:  # noqa: BLE001 - the other cases are worth their time
             progress.tell(f"{title} failed:\n{traceback.format_exc()}")
         else:
@@ -37,7 +37,7 @@ def compile_source() -> None:
     compileall.compile_dir(Path(ferrolb.__file__).parent, quiet=2)
 
 
-def _measure(step: Step, sizes: Sizes, progress: Progress) -> Done:
+def _measure(step: Step, sizes: Sizes, progress: Progress, *, metallb: str) -> Done:
     date, before = f"{datetime.now(UTC):%Y-%m-%d}", BusyTime.now()
     with tempfile.TemporaryDirectory(prefix="ferrolb-bench-") as folder:
         trial = Trial(product=step.product, sizes=sizes, folder=Path(folder), progress=progress)
@@ -46,6 +46,7 @@ def _measure(step: Step, sizes: Sizes, progress: Progress) -> Done:
     return Done(
         date=date,
         commit=commit(),
+        metallb=metallb,
         took_s=after.at - before.at,
         others_cores=after.others_share(before),
         samples=trial.samples,

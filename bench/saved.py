@@ -20,6 +20,8 @@ class Done:
     date: str
     """Of its start, UTC."""
     commit: str
+    metallb: str
+    """MetalLB's release; empty in a run without it."""
     took_s: float
     others_cores: float
     """How many cores other programs kept busy meanwhile, on average."""
@@ -29,8 +31,9 @@ class Done:
 class Saved:
     """The steps measured with this source code, these sizes, these versions and this machine."""
 
-    def __init__(self, root: Path, sizes: Sizes, *, has_metallb: bool) -> None:
-        circumstances = json.dumps([machine(), python(), kubernetes(), asdict(sizes), has_metallb])
+    def __init__(self, root: Path, sizes: Sizes, *, metallb: str) -> None:
+        self.metallb = metallb
+        circumstances = json.dumps([machine(), python(), kubernetes(), asdict(sizes), metallb])
         source = _source(Path(ferrolb.__file__).parent)
         self._folder = root / _digest(circumstances.encode() + source)
 

@@ -35,11 +35,13 @@ class Harm(msgspec.Struct, frozen=True):
         return f"new client {self.new} s, cached entry {self.cached} s, {self.broken} broken"
 
 
-class Sample(msgspec.Struct, frozen=True, kw_only=True):
+class Sample(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """One run of one row."""
 
     row: str
     product: Product
+    release: str = ""
+    """Of MetalLB, in its samples."""
     harm: Harm
     date: str
     commit: str

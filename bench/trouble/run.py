@@ -29,8 +29,10 @@ class Plan:
     products: Sequence[Product]
     runs: int
     is_anew: bool
-    """Otherwise MetalLB's samples are kept, and those of FerroLB's present code."""
+    """Otherwise the samples of this MetalLB and of FerroLB's present code are kept."""
     labs: int
+    metallb: str
+    """The release of its programs."""
 
 
 class _Job(NamedTuple):
@@ -44,7 +46,10 @@ def run(plan: Plan, results: Results) -> bool:
     source, measured_commit, progress = source_digest(), commit(), Progress()
 
     def is_replaced(sample: Sample) -> bool:
-        is_stale = sample.product is Product.FERROLB and sample.source != source
+        if sample.product is Product.METALLB:
+            is_stale = sample.release != plan.metallb
+        else:
+            is_stale = sample.source != source
         is_wanted = sample.row in plan.rows and sample.product in plan.products
         return is_wanted and (plan.is_anew or is_stale)
 
@@ -55,6 +60,7 @@ def run(plan: Plan, results: Results) -> bool:
         sample = Sample(
             row=job.row,
             product=job.product,
+            release=plan.metallb if job.product is Product.METALLB else "",
             harm=harm,
             date=f"{datetime.now(UTC):%Y-%m-%d}",
             commit=measured_commit,

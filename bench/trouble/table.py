@@ -1,6 +1,7 @@
 """The table of the samples, with a verdict on each row."""
 
 import re
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from statistics import mean, median_high
 from typing import Final
@@ -80,8 +81,21 @@ def _circumstances(results: Results, rows: Sequence[str]) -> Iterator[str]:
         when = " and ".join(sorted({sample.date for sample in samples}))
         if product is Product.FERROLB:
             when += f" at commit {' and '.join(sorted({sample.commit for sample in samples}))}"
+        else:
+            when += f" with {_releases(samples)}"
         busy, cores = mean(one.busy_cores for one in samples), mean(one.cores for one in samples)
         yield (
             f"{product}: {runs} runs of each row, on {when}. "
             f"The machine's CPU was {100 * busy / cores:.0f} % busy."
         )
+
+
+def _releases(samples: Sequence[Sample]) -> str:
+    """Return MetalLB's release in most samples, and each other one with its rows."""
+    counts = Counter(sample.release for sample in samples)
+    usual, *others = (release for release, _ in counts.most_common())
+    texts = [usual]
+    for release in others:
+        rows = sorted({f"`{sample.row}`" for sample in samples if sample.release == release})
+        texts.append(f"{', '.join(rows)} with {release}")
+    return "; ".join(texts)

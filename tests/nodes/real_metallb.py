@@ -6,13 +6,12 @@ release whose manifest `make manifests` downloads.
 """
 
 import os
-import re
 import shutil
-import subprocess
 import tempfile
 from pathlib import Path
 
 import pytest
+from bench.programs import BenchError, metallb_version
 from tests.nodes.conftest import MACHINE, wait_installed
 from tests.nodes.metallb_manifests import wait_webhooks
 from tests.support.lab_cluster import LabCluster
@@ -22,13 +21,10 @@ from ferrolb.sandbox.oci import Image, ImageConfig, pack_layer, write_archive
 
 
 def _version() -> str:
-    """Return the version that the controller logs. Without an environment it then exits."""
-    controller = Path(os.environ.get("FERROLB_METALLB_DIR", "/missing"), "controller")
-    if os.access(controller, os.X_OK):
-        done = subprocess.run([controller], env={}, capture_output=True, text=True, check=False)
-        if found := re.search(r'"version":"([\d.]+)"', done.stdout):
-            return f"v{found[1]}"
-    return REFERENCE
+    try:
+        return metallb_version() or REFERENCE
+    except BenchError:  # a build of MetalLB's main branch has no version
+        return REFERENCE
 
 
 VERSION = _version()

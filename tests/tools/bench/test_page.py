@@ -13,7 +13,9 @@ def page_of(figure, ours, theirs):
     """Return both pages for one figure of the case `speakers`."""
     samples = [Sample(Product.FERROLB, figure, value) for value in ours]
     samples += [Sample(Product.METALLB, figure, value) for value in theirs]
-    done = Done(date="2026-01-01", commit="abc", took_s=1, others_cores=0, samples=samples)
+    done = Done(
+        date="2026-01-01", commit="abc", metallb="v1", took_s=1, others_cores=0, samples=samples
+    )
     return "".join(to_pages({Step("speakers", Product.FERROLB, 1): done}, [], Sizes()))
 
 

@@ -11,6 +11,7 @@ from bench.cases import CASES
 from bench.programs import ROOT, BenchError
 from bench.rows import HEADLINES, SECTIONS
 from click.testing import CliRunner
+from tests.fakes.metallb_programs import write_metallb_programs
 
 
 class Bench:
@@ -45,7 +46,8 @@ def bench(tmp_path, monkeypatch):
     bench = Bench(tmp_path)
     monkeypatch.setenv("FERROLB_METALLB_DIR", str(tmp_path))
     monkeypatch.setenv("KUBEBUILDER_ASSETS", str(tmp_path))
-    for name in ("controller", "speaker", "kube-apiserver", "etcd"):
+    write_metallb_programs(tmp_path)
+    for name in ("kube-apiserver", "etcd"):
         (tmp_path / name).touch(0o755)
     install_kubernetes(tmp_path, "v1.34.3")
     monkeypatch.setattr(command, "PAGE", bench.page)
@@ -124,6 +126,22 @@ def test_another_kubernetes_is_measured_again_and_named_on_the_page(bench, tmp_p
     bench.run()
     assert bench.measured == everything
     assert " and Kubernetes v1.37.3." in bench.measurements.read_text()
+
+
+def test_another_metallb_is_measured_again_and_named_on_the_pages(bench, tmp_path):
+    bench.run()
+    everything = bench.measured
+    write_metallb_programs(tmp_path, "1.2.4")
+    bench.run()
+    assert bench.measured == everything
+    assert "beside MetalLB v1.2.4," in bench.page.read_text()
+    assert "with MetalLB v1.2.4," in bench.measurements.read_text()
+
+
+def test_a_metallb_without_a_version_is_refused(bench, tmp_path):
+    write_metallb_programs(tmp_path, "")
+    assert "logs no version" in bench.run().output
+    assert not bench.measured
 
 
 def test_a_missing_program_is_reported_before_anything_is_measured(bench, tmp_path):

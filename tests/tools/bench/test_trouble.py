@@ -14,6 +14,7 @@ from bench.trouble.reused_lab import ReusedLab
 from bench.trouble.rows import ROWS
 from bench.trouble.table import with_table
 from click.testing import CliRunner
+from tests.fakes.metallb_programs import write_metallb_programs
 from tests.support.repetitions import IS_LONG
 
 
@@ -25,8 +26,7 @@ def harm(new=2.2, cached=2.2, broken=5, *, lasts=False):
 def measure(tmp_path, monkeypatch):
     """Run the row `death`, in which FerroLB has these outcomes; return who ran, and the result."""
     monkeypatch.setenv("FERROLB_METALLB_DIR", str(tmp_path))
-    for name in ("controller", "speaker"):
-        (tmp_path / name).touch(0o755)
+    write_metallb_programs(tmp_path)
 
     def run(outcomes, *words):
         products, left = [], list(outcomes)
@@ -66,6 +66,16 @@ def test_a_run_resumes_and_new_code_repeats_only_ferrolbs_half(measure, monkeypa
     monkeypatch.setattr(saved, "_source", lambda _: b"changed")
     assert measure(3 * [harm()])[0] == 3 * ["FerroLB"]
     assert measure([], "--anew", "--product=metallb")[0] == 3 * ["MetalLB"]
+
+
+def test_a_row_keeps_its_release_of_metallb_until_it_is_measured_with_another(measure, tmp_path):
+    more_rows = ("--row=nothing", "--row=api-away")
+    measure([], "--product=metallb", *more_rows)
+    write_metallb_programs(tmp_path, "1.2.4")
+    assert " with v1.2.3. " in measure([], "--kept-only")[1].output
+    assert measure([], "--product=metallb")[0] == 3 * ["MetalLB"]
+    _, result = measure([], "--kept-only", *more_rows)
+    assert " with v1.2.3; `death` with v1.2.4. " in result.output
 
 
 @pytest.mark.alone

@@ -153,6 +153,8 @@ def test_a_parent_chart_still_reads_its_own_values_among_ours(tmp_path):
         (r"speaker.podAnnotations.prometheus\.io/scrape=true", "must send a token"),
         ("prometheus.prometheusRule.enabled=true", "prometheusRule.additionalLabels is empty"),
         ("crds.preinstall=true", "Remove it for Argo CD"),
+        ("speaker.securityContext.runAsNonRoot=true", "keeps the speakers from starting"),
+        ("speaker.securityContext.runAsUser=1000", "runAsUser has no effect"),
     ],
 )
 def test_a_value_that_fails_silently_is_noted(setting, words):

@@ -123,6 +123,13 @@ crds.validationFailurePolicy has no effect without controller.webhookMode=enable
 frrk8s.{{ $name }} has no effect without frrk8s.external.
 {{- end }}
 {{- end }}
+{{- with and .speaker.enabled .speaker.securityContext }}
+{{- if .runAsNonRoot }}
+speaker.securityContext.runAsNonRoot keeps the speakers from starting: NET_RAW needs root. Remove it.
+{{- else if .runAsUser }}
+speaker.securityContext.runAsUser has no effect on the speaker: NET_RAW needs root.
+{{- end }}
+{{- end }}
 {{- if and .crds.preinstall (not (include "ferrolb.hasCluster" $)) }}
 crds.preinstall is only for Helm and Flux. Remove it for Argo CD, which would get three CRDs twice.
 {{- end }}

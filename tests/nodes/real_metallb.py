@@ -6,35 +6,29 @@ release whose manifest `make manifests` downloads.
 """
 
 import os
-import re
 import shutil
-import subprocess
 import tempfile
 from pathlib import Path
 
 import pytest
-from tests.nodes.conftest import MACHINE, ROOT, wait_installed
+from bench.programs import BenchError, metallb_version
+from tests.nodes.conftest import MACHINE, wait_installed
 from tests.nodes.metallb_manifests import wait_webhooks
 from tests.support.lab_cluster import LabCluster
-from tests.support.metallb_published import FOLDER
+from tests.support.metallb_published import FOLDER, REFERENCE
 
 from ferrolb.sandbox.oci import Image, ImageConfig, pack_layer, write_archive
 
 
 def _version() -> str:
-    """Return the version that the controller logs. Without an environment it then exits."""
-    controller = Path(os.environ.get("FERROLB_METALLB_DIR", "/missing"), "controller")
-    if os.access(controller, os.X_OK):
-        done = subprocess.run([controller], env={}, capture_output=True, text=True, check=False)
-        if found := re.search(r'"version":"([\d.]+)"', done.stdout):
-            return f"v{found[1]}"
-    return "v0.16.2"
+    try:
+        return metallb_version() or REFERENCE
+    except BenchError:  # a build of MetalLB's main branch has no version
+        return REFERENCE
 
 
 VERSION = _version()
 METALLB_MANIFEST = FOLDER / f"metallb-{VERSION}-native.yaml"
-if not METALLB_MANIFEST.exists():  # the folder in FERROLB_MANIFESTS may lack the newest release
-    METALLB_MANIFEST = ROOT / "build" / "manifests" / METALLB_MANIFEST.name
 
 needs_metallb = pytest.mark.skipif(
     not os.environ.get("FERROLB_METALLB_DIR") or not METALLB_MANIFEST.exists(),

@@ -383,7 +383,7 @@ def test_published_manifests_have_exactly_their_obstacles(pattern):
     for path in paths:
         answer = check(path)
         expected = set(PUBLISHED[pattern].split())
-        if "speaker" in answer.get("details", {}).get("images", ()):
+        if "speaker" in answer.get("images", ()):
             expected.add("cpuRequest")  # none of MetalLB's speakers requests CPU
         assert codes_of(answer) == expected, path
 

@@ -47,7 +47,8 @@ NODES = can-run-nodes envtest-build manifests $(IMAGE)
 # The simulations have a virtual clock, so they can live on the CPU time that the labs leave.
 PARTS := manifests lab-programs:go +kubernetes-programs:go,nodes test +test-simulation +site test-lab:go,lab test-tools \
   test-ui:browser test-kernel-short:guest envtest:go test-nodes:go,nodes test-kubeadm:go,nodes
-RELEASE_PARTS = $(PARTS) test-upgrades:go,nodes test-newest:go,nodes
+# scripts/results.py says which tests a part's pass depends on. `check` reads them all.
+RELEASE_PARTS = check $(PARTS) test-upgrades:go,nodes test-newest:go,nodes
 # conda-forge has the oldest version ready-made. To compile the pinned one would add a quarter of an hour.
 KUBERNETES_OF_PARTS = $(if $(FERROLB_KUBERNETES)$(FERROLB_ENVTEST_DIR),,$(if $(call has,micromamba),$(call with_kubernetes,$(OLDEST))))
 
@@ -164,7 +165,7 @@ envtest-build: ### build the real API server and what real nodes need, once (nee
 	scripts/build_envtest.sh
 	scripts/build_nodes.sh
 
-manifests: ### download MetalLB's manifests by checksum, unless FERROLB_MANIFESTS names their folder
+manifests: ### download MetalLB's manifests by checksum, or copy them from FERROLB_MANIFESTS
 	@scripts/fetch_manifests.sh build/manifests
 
 can-run-nodes: setup # before minutes go into building for them

@@ -1,7 +1,7 @@
 """Which parts a tree has yet to pass before it is released.
 
-A pass holds until the code changes. The site's also ends when the manual changes. If any other part
-passed with another manual, the tests that read the manual must pass again.
+A pass holds until the code or the part's own tests change. The site's also ends when the manual
+changes. If any other part passed with another manual, the tests that read it must pass again.
 """
 
 from collections.abc import Sequence
@@ -33,7 +33,8 @@ def _required_passes(parts: Sequence[Part], tree: Tree) -> dict[Part, Run | None
 
 def _valid_pass(part: Part, tree: Tree) -> Run | None:
     """Return the part's latest run on these files, if it passed."""
-    runs = [run for run in runs_of(part.target) if run.code == tree.code]
+    code = tree.code_of(part.target)
+    runs = [run for run in runs_of(part.target) if run.code == code]
     if part.target in _TARGETS_OF_MANUAL:
         runs = [run for run in runs if run.manual == tree.manual]
     return runs[-1] if runs and runs[-1].has_passed else None

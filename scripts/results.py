@@ -5,6 +5,7 @@ Lines are only appended, so git can merge the runs of several machines.
 
 import hashlib
 import os
+import re
 import stat
 import subprocess
 from datetime import UTC, datetime
@@ -29,6 +30,24 @@ _MANUAL: Final = (
     "bench/planned/results.jsonl",
     "bench/trouble/results.jsonl",
 )
+_FOLDERS_OF_PARTS: Final = {
+    "test": ("unit", "conformance", "programs", "e2e", "smoke"),
+    "test-simulation": ("simulation", "property"),
+    "test-lab": ("lab", "interop", "integration", "deploy"),
+    "test-tools": ("tools", "contract", "image"),
+    "test-ui": ("ui",),
+    "test-kernel-short": ("kernel",),
+    "envtest": ("envtest", "roles", "integration", "e2e", "contract"),
+    "test-nodes": ("nodes",),
+    "test-kubeadm": ("kubeadm",),
+    "test-upgrades": ("lab", "nodes"),
+    "test-newest": ("envtest", "roles", "integration", "e2e", "contract", "nodes", "kubeadm"),
+    "site": (),
+}
+"""The folders of `tests/` from which a part runs tests. Any other target may run all of them."""
+
+_TEST_FILE: Final = re.compile(r"tests/(?P<folder>\w+)/(?:\w+/)*(?P<module>test_\w+)\.py")
+_IMPORT: Final = re.compile(r"^ *(?:from|import) tests\..*", re.MULTILINE)
 _SELECTING: Final = ("ARGS", "PYTEST_ADDOPTS")
 _DIGEST_LENGTH: Final = 16
 
@@ -42,8 +61,17 @@ class Tree(NamedTuple):
 
     commit: str
     """With `+` if there are uncommitted changes."""
-    code: str
+    files: dict[str, str]
+    """The digest of each file, apart from the manual and the results."""
+    lone_tests: dict[str, str]
+    """The folder of each file of tests that no other file imports."""
     manual: str
+
+    def code_of(self, target: str) -> str:
+        """Return the digest of the files on which a target's result depends."""
+        folders = _FOLDERS_OF_PARTS.get(target, {*self.lone_tests.values()})
+        foreign = {name for name, folder in self.lone_tests.items() if folder not in folders}
+        return _combine({name: self.files[name] for name in self.files.keys() - foreign})
 
 
 class Run(NamedTuple):
@@ -80,23 +108,38 @@ def uncommitted_changes() -> str:
 
 def current_tree() -> Tree:
     """Return the commit and the digests of the files as they are now."""
+    files = _digests(WITHOUT_RESULTS, *(f":!{path}" for path in _MANUAL))
     return Tree(
         commit=git("rev-parse", "--short=8", "HEAD") + ("+" if uncommitted_changes() else ""),
-        code=_digest(WITHOUT_RESULTS, *(f":!{path}" for path in _MANUAL)),
-        manual=_digest(*_MANUAL),
+        files=files,
+        lone_tests=_lone_tests([name for name in files if name.endswith(".py")]),
+        manual=_combine(_digests(*_MANUAL)),
     )
 
 
-def _digest(*pathspecs: str) -> str:
+def _lone_tests(sources: list[str]) -> dict[str, str]:
+    imported: set[str] = set()
+    for name in sources:
+        for line in _IMPORT.findall((ROOT / name).read_text(encoding="utf-8")):
+            imported.update(re.findall(r"\w+", line))
+    tests = filter(None, map(_TEST_FILE.fullmatch, sources))
+    return {test[0]: test["folder"] for test in tests if test["module"] not in imported}
+
+
+def _digests(*pathspecs: str) -> dict[str, str]:
     names = git("ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", *pathspecs)
-    digest = hashlib.sha256()
-    for name in sorted(names.split("\0")):
+    digests = {}
+    for name in names.split("\0"):
         path = ROOT / name
         if path.is_symlink() or path.is_file():
             content = bytes(path.readlink()) if path.is_symlink() else path.read_bytes()
             is_executable = bool(path.lstat().st_mode & stat.S_IXUSR)
-            digest.update(f"{name}\0{is_executable}\0{len(content)}\0".encode() + content)
-    return digest.hexdigest()[:_DIGEST_LENGTH]
+            digests[name] = hashlib.sha256(bytes([is_executable]) + content).hexdigest()
+    return digests
+
+
+def _combine(digests: dict[str, str]) -> str:
+    return hashlib.sha256(repr(sorted(digests.items())).encode()).hexdigest()[:_DIGEST_LENGTH]
 
 
 def selecting_variable() -> str | None:
@@ -111,7 +154,9 @@ def record(tree: Tree, outcome: Outcome) -> None:
         target=outcome.target,
         result="passed" if outcome.has_passed else "FAILED",
         seconds=f"{outcome.seconds:.0f}",
-        **tree._asdict(),
+        commit=tree.commit,
+        code=tree.code_of(outcome.target),
+        manual=tree.manual,
     )
     with FILE.open("a", encoding="utf-8") as file:
         file.write("\t".join(run) + "\n")

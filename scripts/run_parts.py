@@ -3,8 +3,10 @@
 A part that fails, or that this machine cannot run, does not stop the others; the summary lists
 both. With FERROLB_TEST_STRICT set, as in CI, a part that was left out is a failure too.
 A part with `+` runs beside the later ones, on the CPU time that they leave.
+A second run on the machine waits for the first: tests that count lost requests need the CPU.
 """
 
+import fcntl
 import os
 import platform
 import shutil
@@ -95,7 +97,7 @@ def run_parts(parts: Iterable[Part], on_end: Callable[[Outcome], None] = lambda 
         if status >= 0:
             on_end(Outcome(part.target, status == 0, seconds))
 
-    with ThreadPoolExecutor() as threads, ExitStack() as stack:
+    with _machine_lock(), ThreadPoolExecutor() as threads, ExitStack() as stack:
         background: list[Future[None]] = []
         for part in parts:
             if obstacles := part.obstacles():
@@ -113,6 +115,21 @@ def run_parts(parts: Iterable[Part], on_end: Callable[[Outcome], None] = lambda 
         if lines:
             say(f"== {title}", *lines)
     return 1 if failed or (left_out and os.environ.get("FERROLB_TEST_STRICT")) else 0
+
+
+@contextmanager
+def _machine_lock() -> Iterator[None]:
+    """Wait until no other run has the machine. The kernel frees the lock however a run ends."""
+    path = Path(tempfile.gettempdir(), "ferrolb-suites.lock")
+    with suppress(FileExistsError):  # another user's file may only be read
+        path.touch(exist_ok=False)
+    with path.open() as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            say(f"== waiting for another suite, which has locked {path}")
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 @contextmanager

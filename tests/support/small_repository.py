@@ -28,8 +28,9 @@ release test-long: ; @$(MAKE) --no-print-directory --file=Makefile $(OURS) $@
 
 
 def run(folder, *command, check=True):
+    environment = ENVIRONMENT | {"TMPDIR": str(folder.parent)}  # for its own lock of suites
     return subprocess.run(
-        command, cwd=folder, env=ENVIRONMENT, capture_output=True, text=True, check=check
+        command, cwd=folder, env=environment, capture_output=True, text=True, check=check
     )
 
 

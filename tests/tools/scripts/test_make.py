@@ -39,9 +39,27 @@ def test_no_part_stops_the_next(tmp_path, first, strict, status, ending):
     waiting = "waiting: ; until [ -e ran ]; do :; done"
     (tmp_path / "Makefile").write_text(f"good: ; :\nbad: ; exit 1\nlast: ; : >ran\n{waiting}\n")
     argv = sys.executable, ROOT / "scripts/run_parts.py", first, "last"
-    done = run(*argv, cwd=tmp_path, path=tmp_path, FERROLB_TEST_STRICT=strict)
+    done = run(*argv, cwd=tmp_path, path=tmp_path, TMPDIR=str(tmp_path), FERROLB_TEST_STRICT=strict)
     assert (done.returncode, (tmp_path / "ran").exists()) == (status, True)
     assert ending in done.stdout
+
+
+def test_a_second_run_waits_for_the_first(tmp_path):
+    def start(part):
+        argv = sys.executable, ROOT / "scripts/run_parts.py", part
+        environment = {"PATH": "/usr/bin:/bin", "TMPDIR": str(tmp_path)}
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+        return subprocess.Popen(argv, cwd=tmp_path, env=environment, text=True, **pipes)
+
+    (tmp_path / "Makefile").write_text("first: ; cat; touch ended\nsecond: ; test -e ended\n")
+    with start("first") as first:
+        assert first.stdout.readline() == "== make first\n"
+        with start("second") as second:
+            said = second.stdout.readline()
+            first.communicate()
+            second.communicate()
+    assert "waiting for another suite" in said
+    assert second.returncode == 0
 
 
 def test_a_part_in_the_background_has_its_own_temporary_folder(tmp_path):

@@ -153,7 +153,7 @@ def test_gate_has_all_of_ci_and_the_site_newest_and_upgrades():
         return set(re.findall(r" \+?([a-z-]+)", command.partition(".py")[2]))
 
     assert {"test", "site"} < parts("test-all")
-    assert parts("release") == parts("test-all") | {"test-newest", "test-upgrades"}
+    assert parts("release") == parts("test-all") | {"check", "test-newest", "test-upgrades"}
 
 
 def test_parts_see_the_new_version_and_a_release_does_not_resume(repository, tmp_path):
@@ -191,7 +191,9 @@ def test_another_clone_repeats_only_the_failed_part_and_names_it(failed_site, tm
         ("bench/trouble/results.jsonl", {"site", "test-manual"}),
         ("bench/page.py", {"site", "test"}),
         ("src/ferrolb/README.md", {"site", "test"}),
-        ("tests/test_a.py", {"site", "test"}),
+        ("tests/unit/test_a.py", {"site", "test"}),
+        ("tests/lab/test_a.py", {"site", "test-manual"}),
+        ("tests/lab/conftest.py", {"site", "test"}),
     ],
 )
 def test_a_fix_repeats_the_parts_that_it_affects(failed_site, changed, repeated):
@@ -230,3 +232,11 @@ def test_only_released_sources_have_the_tag_of_the_release_even_without_git(repo
         tags.add(tag_of_build(copy))
     assert len(tags) == len(changed)
     assert all(re.fullmatch(r"2\.0\.0-[0-9a-f]{12}", tag) for tag in tags)
+
+
+def test_an_edited_test_repeats_the_parts_that_may_import_it(repository):
+    commit(repository, {"tests/unit/test_a.py": "from tests.lab.test_b import helper"})
+    set_recipe(repository, "site", "false")
+    targets_run_by(repository, *RELEASE, passes=False)
+    commit(repository, {"tests/lab/test_b.py": "new"})
+    assert "test" in targets_run_by(repository, *RELEASE, passes=False)

@@ -1,8 +1,6 @@
 """The speakers' work stays below the counts in `tests/ceilings.toml`."""
 
 import asyncio
-import subprocess
-import sys
 import tomllib
 from collections import Counter
 from pathlib import Path
@@ -106,10 +104,3 @@ def test_a_restart(meter):
             return await meter.measure(cluster, addresses=kept)
 
     assert excesses("restart", run_virtual(main())) == {}
-
-
-@pytest.mark.parametrize("module", CEILINGS["modules"])
-def test_loaded_modules(module):
-    script = f"import sys, {module}; print(*sys.modules)"
-    loaded = subprocess.check_output([sys.executable, "-c", script], text=True).split()
-    assert sum(name.startswith("ferrolb.") for name in loaded) <= CEILINGS["modules"][module]

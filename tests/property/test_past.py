@@ -14,22 +14,29 @@ from tests.support.repetitions import IS_LONG
 
 from ferrolb.diagnostics.history.repeating import repeat
 
-SLOT_S = 24 * 60
-"""Twenty of these make eight hours; a fault begins anywhere in the first 20 minutes."""
+FAULT_S = 90
+REST_S = 70
+"""After a repair, so that the next fault has its minute to itself."""
+LONG_REST_S = 15 * 60
+"""Once, for records that would be repeated at rest."""
+DUSK_S = 90 * 60
+"""Passes before the programs start, so that midnight comes between the faults."""
 
 
 async def spend_night(output, monkeypatch, random):
     happened = []
+    await asyncio.sleep(DUSK_S)
     async with asyncio.TaskGroup() as group:
         night = Night(group, output, monkeypatch)
         await night.begin()
         for fault in random.sample(FAULTS, 20):
-            await asyncio.sleep(before_s := random.uniform(0, 1200))
+            await asyncio.sleep(random.uniform(0, 60))
             began = now()
             async for name, code, words, *delay_s in fault(night):
                 happened.append((began + timedelta(seconds=sum(delay_s)), name, code, words))
-                await asyncio.sleep(90)
-            await asyncio.sleep(SLOT_S - before_s - 90)
+                await asyncio.sleep(FAULT_S)
+            await asyncio.sleep(REST_S)
+        await asyncio.sleep(LONG_REST_S)
         night.end()
     return happened
 

@@ -8,6 +8,8 @@ from tests.fakes.virtual_time import run_virtual
 from tests.support.night import Night, Output, ask, ask_status, now
 
 CLUSTER_IP = {"spec": {"type": "ClusterIP"}, "status": {"loadBalancer": None, "conditions": None}}
+APART_S = 120
+"""So that the fault, its end and the question are in different minutes."""
 
 
 @pytest.mark.parametrize(
@@ -27,13 +29,13 @@ def test_the_end_is_recorded(name, change, code, words, monkeypatch, tmp_path):
             night = Night(group, output, monkeypatch)
             await night.begin()
             night.serve("late", pool="tiny")
-            await asyncio.sleep(600)
+            await asyncio.sleep(APART_S)
             stored = night.api.objects["services"]
             changed = merge(stored["shop", name], change)
             if code == "serviceDeleted":  # and created again, which a list shows as one change
                 del stored["shop", name]
             night.api.put("services", changed)
-            await asyncio.sleep(3600)
+            await asyncio.sleep(APART_S)
             night.end()
             return now()
 

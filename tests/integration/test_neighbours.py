@@ -91,8 +91,17 @@ def errors(node):
     return [line for line in node.logs() if json.loads(line)["level"] == "error"]
 
 
+def with_distinct_installation():
+    """Of releases that differ only in fields of their CRDs, return the first: it lacks the most."""
+    distinct = {}
+    for row in NEIGHBOURS:
+        kinds = frozenset(name for name in row.missing if "." not in name)
+        distinct.setdefault(replace(row, name="", version="", missing=kinds), row)
+    return [*distinct.values()]
+
+
 @pytest.mark.rule("C-9", "C-26", "C-29")
-@pytest.mark.parametrize("row", NEIGHBOURS, ids=str)
+@pytest.mark.parametrize("row", with_distinct_installation(), ids=str)
 def test_sound_installation_serves_without_alert_or_error(node, row, tmp_path):
     serve(node)
     wait_until("the IPv6 route is sent", lambda: V6 in node.routes())

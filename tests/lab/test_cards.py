@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from ipaddress import ip_address
 
 import pytest
+from tests.support.checking import printed
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import SHORT_GRACE, LabCluster
 from tests.support.repetitions import IS_LONG
@@ -116,11 +117,7 @@ def statuses(cluster: LabCluster, *options: str) -> set[str]:
 
 
 def explain(cluster: LabCluster, *words: str) -> str:
-    command = [sys.executable, "-m", "ferrolb", "explain", *words]
-    done = subprocess.run(
-        command, env=cluster.environment, capture_output=True, text=True, check=False
-    )
-    return " ".join(done.stdout.split())
+    return " ".join(printed(cluster, "explain", *words).split())
 
 
 @pytest.mark.rule("L2")

@@ -1,12 +1,11 @@
 """Layer 2 behind host firewalls, and through edits of a Service: an address keeps its node."""
 
-import subprocess
-import sys
 import time
 from contextlib import contextmanager
 from ipaddress import ip_address
 
 import pytest
+from tests.support.checking import printed
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.explaining import explain
 from tests.support.lab_cluster import LabCluster, lab_options
@@ -97,11 +96,8 @@ def test_a_service_that_gains_ipv4_keeps_its_node_and_its_status_says_why(cluste
 
 
 def test_status_names_a_limit_on_ping_and_a_restart_behind_it_moves_nothing(cluster):
-    argv = [sys.executable, "-m", "ferrolb", "status", f"--kubeconfig={cluster.kubeconfig}"]
-
     def is_named():
-        printed = subprocess.run(argv, capture_output=True, text=True, check=False).stdout
-        return f"to {OWNER} is dropped or limited" in " ".join(printed.split())
+        return f"to {OWNER} is dropped or limited" in " ".join(printed(cluster, "status").split())
 
     with firewall(cluster, ONLY_THE_GOSSIP), unmoved(cluster):
         cluster.judge.fault("stop", OWNER)

@@ -1,10 +1,9 @@
 """Nodes that come back, with a Pod network like Flannel's. The only Pod is on n2."""
 
 import json
-import subprocess
-import sys
 
 import pytest
+from tests.support.checking import printed
 from tests.support.cluster import advertisement, pool, wait_until
 from tests.support.lab_cluster import SHORT_GRACE
 from tests.support.lab_router import HAS_ROUTER, N1, N2, ROUTER, RoutedCluster, web
@@ -49,15 +48,7 @@ def run(cluster, host, script):
 
 
 def explain(cluster, *words):
-    argv = [
-        sys.executable,
-        "-m",
-        "ferrolb",
-        "explain",
-        *words,
-        f"--kubeconfig={cluster.kubeconfig}",
-    ]
-    return subprocess.run(argv, capture_output=True, text=True, check=False).stdout
+    return printed(cluster, "explain", *words)
 
 
 def wait_served_by(cluster, node):

@@ -26,6 +26,12 @@ def ask(*words: str) -> Output:
     return Output(result.exit_code, result.output)
 
 
+def printed(cluster: Kubectl, *words: str) -> str:
+    """Return a command's standard output. It runs in this process, which makes polling cheap."""
+    arguments = [*words, f"--kubeconfig={cluster.kubeconfig}"]
+    return CliRunner().invoke(root, arguments, catch_exceptions=False).stdout
+
+
 def codes_of(answer: dict[str, Any]) -> set[str]:
     """Return the codes of all findings."""
     return {one["code"] for one in (answer, *answer["causes"])} - {"", "works"}

@@ -2,10 +2,10 @@
 
 import json
 import subprocess
-import sys
 import time
 from contextlib import ExitStack, contextmanager
 
+from tests.support.checking import printed
 from tests.support.cluster import service, wait_until
 from tests.support.lab_cluster import LabCluster, lab_options
 
@@ -40,15 +40,7 @@ def web(name, ip, *, app="web", annotations=None, **spec):
 
 
 def ask(cluster, *words):
-    argv = [
-        sys.executable,
-        "-m",
-        "ferrolb",
-        *words,
-        "-ojson",
-        f"--kubeconfig={cluster.kubeconfig}",
-    ]
-    return json.loads(subprocess.run(argv, capture_output=True, check=False).stdout)
+    return json.loads(printed(cluster, *words, "-ojson"))
 
 
 def wait_all_serving(cluster, nodes=NODES):

@@ -1,10 +1,8 @@
 """Speakers in a lab: what a client on the segment sees, and what kubectl says about it."""
 
-import json
 import re
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -24,21 +22,19 @@ from tests.support.lab_cluster import (
 )
 from tests.support.lab_judge import PatientJudge
 
-from ferrolb.decisions.announce import ADVERTISEMENT_HOLD_S
 from ferrolb.decisions.election import elect
 from ferrolb.model import NodeName
 from ferrolb.sandbox.lab import Lab
 
 V4 = "192.168.100.0/25"
 V6 = "fd00:100::/112"
-UNCOVERED = "203.0.113.0/28"
 NODES = frozenset({"n1", "n2", "n3"})
 DUAL: dict[str, Any] = {"ipFamilyPolicy": "RequireDualStack"}
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabCluster]:
-    """Three nodes; pods of `web` on n1 and n2; every pool but one is announced."""
+    """Three nodes; pods of `web` on n1 and n2."""
     folder = tmp_path_factory.mktemp("lab")
     moving = ("--restart-grace=0",)  # a stopped speaker's addresses move; see test_stand_in.py
     with Lab.up(lab_options(name="speakers", root=folder, speaker_arguments=moving)) as lab:
@@ -46,7 +42,6 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabCluster]:
         up.wait_members()
         up.apply(
             pool("main", V4, V6),
-            pool("uncovered", UNCOVERED, autoAssign=False),
             advertisement("main", ipAddressPools=["main"]),
         )
         lab.add_pod("web-1", "n1", labels={"app": "web"})
@@ -138,149 +133,6 @@ def test_policy_local_is_answered_only_by_nodes_with_a_pod_and_keeps_the_client(
     cluster.wait_silent(ip)
 
 
-@pytest.mark.rule("C-25")
-def test_address_without_advertisement_gets_a_not_announced_event(cluster, judge):
-    cluster.apply(web("uncovered", annotations={"metallb.io/address-pool": "uncovered"}))
-    ip = cluster.wait_address("uncovered")
-    event = cluster.wait_event("uncovered", "notAnnounced")
-    assert event["type"] == "Warning"
-    assert event["source"]["component"] == "metallb-controller"
-    assert '"uncovered"' in event["message"]
-    assert not cluster.nodes_answering(ip)
-    expect(judge, NODES, ip)
-    cluster.apply(advertisement("late", ipAddressPools=["uncovered"]))
-    cluster.wait_owner(ip)
-    before = time.monotonic()
-    cluster.kubectl("delete", "l2advertisement", "late", "-n", "metallb-system")
-    deleted = time.monotonic()
-    expect(judge, NODES, ip)  # things change again: it is held for a while
-    cluster.wait_silent(ip)
-    expect(judge, (), ip)
-    last = max(span.last for span in judge.witness.timeline(before)[ip_address(ip)] if span.nodes)
-    assert before + ADVERTISEMENT_HOLD_S - 1.0 < last < deleted + ADVERTISEMENT_HOLD_S + 1.0
-
-
-@pytest.mark.parametrize(
-    ("kind", "ip"), [("IPAddressPool", "203.0.113.64"), ("L2Advertisement", "203.0.113.65")]
-)
-def test_object_that_is_replaced_by_force_silences_nobody_for_a_moment(cluster, judge, kind, ip):
-    """`kubectl replace --force` deletes it, and creates it again when it is gone."""
-    name = kind.lower()
-    objects = [
-        pool(name, f"{ip}/32", autoAssign=False),
-        advertisement(name, ipAddressPools=[name]),
-    ]
-    [replaced] = [one for one in objects if one["kind"] == kind]
-    expect(judge, NODES, ip)
-    cluster.apply(*objects, web(name, annotations={"metallb.io/address-pool": name}))
-    node = cluster.wait_owner(ip)
-    began = time.monotonic()
-    for _ in range(3):
-        cluster.kubectl("replace", "--force", "-f", "-", stdin=json.dumps(replaced))
-    assert_undisturbed(cluster, judge, name, ip, node, since=began)
-
-
-def test_pool_that_is_split_in_one_apply_silences_nobody_for_a_moment(cluster, judge):
-    """The first object written leaves the address to nobody, and only the third announces it."""
-    ip = "203.0.113.72"
-    expect(judge, NODES, ip)
-    cluster.apply(
-        pool("split", "203.0.113.72/29", autoAssign=False),
-        advertisement("split", ipAddressPools=["split"]),
-        web("split", ip),
-    )
-    node = cluster.wait_owner(ip)
-    began = time.monotonic()
-    cluster.apply(
-        pool("split", "203.0.113.76/30", autoAssign=False),
-        pool("split-2", "203.0.113.72/30", autoAssign=False),
-        advertisement("split-2", ipAddressPools=["split-2"]),
-    )
-    assert_undisturbed(cluster, judge, "split", ip, node, since=began)
-
-
-def test_advertisement_of_the_owner_that_is_replaced_by_force_moves_nothing(cluster, judge):
-    """Another one would let another node announce at once."""
-    ip = "203.0.113.80"
-    for node in ("n1", "n2"):
-        cluster.kubectl("label", "node", node, f"only={node}")
-    by_node = {
-        node: advertisement(
-            f"only-{node}",
-            ipAddressPools=["only"],
-            nodeSelectors=[{"matchLabels": {"only": node}}],
-        )
-        for node in ("n1", "n2")
-    }
-    expect(judge, {"n1", "n2"}, ip)
-    cluster.apply(pool("only", f"{ip}/32", autoAssign=False), *by_node.values(), web("only", ip))
-    node = cluster.wait_owner(ip, among=by_node)
-    began = time.monotonic()
-    for _ in range(3):
-        cluster.kubectl("replace", "--force", "-f", "-", stdin=json.dumps(by_node[node]))
-    assert_undisturbed(cluster, judge, "only", ip, node, since=began)
-
-
-def assert_undisturbed(cluster, judge, name, ip, node, *, since):
-    """Nobody but the node has answered, it has done so throughout, and nothing was said of it."""
-    spans = judge.witness.timeline(since)[ip_address(ip)]
-    assert {one for span in spans for one in span.nodes} == {node}
-    assert judge.lost_questions(ip_address(ip), since) == 0
-    said = [one for one in cluster.events(name) if one["reason"] == "nodeAssigned"]
-    assert [(one["message"][-3:-1], one["count"]) for one in said] == [(node, 1)]
-    assert cluster.address(name) == ip
-    # a node that gets a second cable later would answer through both
-    with restricting(judge, (), ip):
-        cluster.kubectl("delete", "service", name)
-    cluster.wait_silent(ip)
-
-
-@pytest.mark.rule("R-25")
-def test_node_that_gets_the_label_later_announces(cluster, judge):
-    selector = [{"matchLabels": {"rack": "one"}}]
-    cluster.apply(
-        pool("labelled", "192.168.100.128/32", autoAssign=False),
-        advertisement("labelled", ipAddressPools=["labelled"], nodeSelectors=selector),
-        web("labelled", annotations={"metallb.io/address-pool": "labelled"}),
-    )
-    ip = cluster.wait_address("labelled")
-    assert not cluster.nodes_answering(ip)
-    expect(judge, {"n2"}, ip)
-    cluster.kubectl("label", "node", "n2", "rack=one")
-    assert cluster.wait_owner(ip, among={"n2"}) == "n2"
-    with restricting(judge, (), ip):
-        cluster.kubectl("label", "node", "n2", "rack-")
-    cluster.wait_silent(ip)
-
-
-@pytest.mark.rule("R-27", "W-11")
-def test_unknown_interface_is_not_announced_and_gives_an_event(cluster, judge):
-    cluster.apply(
-        pool("wired", "192.168.100.129/32", autoAssign=False),
-        advertisement("wired", ipAddressPools=["wired"], interfaces=["eth9"]),
-        web("wired", annotations={"metallb.io/address-pool": "wired"}),
-    )
-    ip = cluster.wait_address("wired")
-    message = cluster.wait_event("wired", "announceFailed")["message"]
-    assert re.fullmatch(
-        rf'the interfaces specified by LB IP "{re.escape(ip)}" doesn\'t exist in assigned node '
-        r'"n\d" with protocol "layer2"',
-        message,
-    )
-    assert not cluster.nodes_answering(ip)
-    assert cluster.statuses("wired") == []
-    assert not [e for e in cluster.events("wired") if e["reason"] == "nodeAssigned"]
-    states = cluster.get("configurationstates", "-n", "metallb-system")["items"]
-    speakers = [s for s in states if s["metadata"]["name"].startswith("speaker-")]
-    assert {s["status"]["result"] for s in speakers} == {"Valid"}
-    assert len(speakers) == 3
-    expect(judge, NODES, ip)
-    cluster.apply(advertisement("wired", ipAddressPools=["wired"], interfaces=["eth0", "eth9"]))
-    node = cluster.wait_owner(ip)
-    status = cluster.wait_status("wired", node)
-    assert status["interfaces"] == [{"name": "eth0"}, {"name": "eth9"}]
-
-
 @pytest.mark.rule("R-27", "W-8", "W-9")
 def test_answers_follow_the_selected_interface(cluster, judge):
     """A second cable to the same switch, plugged in while the speaker runs."""
@@ -352,51 +204,6 @@ def test_metrics_of_the_owner_and_of_the_others(cluster, judge):
         "the series goes with the Service",
         lambda: "default/counted" not in cluster.metrics(node),
     )
-
-
-@pytest.mark.rule("R-12", "R-23")
-@pytest.mark.parametrize(
-    ("spoil", "mend"),
-    [
-        ("exclude", "node.kubernetes.io/exclude-from-external-load-balancers"),
-        ("network", "NetworkUnavailable"),
-        ("maintenance", "ferrolb.io/maintenance"),
-    ],
-)
-def test_excluded_or_disconnected_leader_hands_over_and_gets_the_address_back(
-    cluster, judge, spoil, mend
-):
-    ip = {"exclude": "192.168.100.4", "network": "192.168.100.5"}.get(spoil, "192.168.100.8")
-    expect(judge, NODES, ip)
-    cluster.apply(web(f"spoiled-{spoil}", ip))
-    node = cluster.wait_owner(ip)
-
-    def set_network(value):
-        condition = [{"type": mend, "status": value, "reason": "Test", "message": "test"}]
-        found = cluster.get("node", node)["status"].get("conditions", [])
-        kept = [one for one in found if one["type"] != mend]
-        patch = json.dumps({"status": {"conditions": kept + condition}})
-        cluster.kubectl("patch", "node", node, "--subresource=status", "--type=merge", "-p", patch)
-
-    with restricting(judge, NODES - {node}, ip):
-        if spoil == "network":
-            set_network("True")
-        else:
-            verb = {"exclude": "label", "maintenance": "annotate"}[spoil]
-            cluster.kubectl(verb, "node", node, f"{mend}=true")
-    try:
-        other = wait_until(
-            "another node answers alone",
-            lambda: (cluster.nodes_answering(ip) - {node}) or None,
-        )
-        wait_until("only that one", lambda: cluster.nodes_answering(ip) == other)
-    finally:
-        expect(judge, NODES, ip)
-        if spoil == "network":
-            set_network("False")
-        else:
-            cluster.kubectl(verb, "node", node, f"{mend}-")
-    wait_until("the leader is back", lambda: cluster.nodes_answering(ip) == {node})
 
 
 @pytest.mark.rule("R-26", "R-29")

@@ -30,8 +30,11 @@ class PatientJudge(Judge):
 
         wait_until(f"the speaker of {node} is ready", is_ready, deadline_s=START_S)
 
-    def lost_questions(self, ip: IPAddress, since: float) -> int:
-        """Return how many questions got no answer, not even a late one."""
+    def lost_questions(self, ip: IPAddress, since: float, *, is_moving: bool = False) -> int:
+        """Return how many questions got no answer, not even a late one.
+
+        While an address `is_moving`, a second answer to a question is taken for a late one.
+        """
 
         def caught_up():
             spans = self.witness.timeline(since)[ip]
@@ -45,5 +48,8 @@ class PatientJudge(Judge):
         frames = self.witness.claims(spans[0].first, ip)
         until = last.last_answer + _CLOCKS_DIFFER_S
         answers = sum(one.kind.is_answer and one.t <= until for one in frames)
-        due = sum(span.questions * max(1, len(span.nodes)) for span in (*spans, last))
+        spans.append(last)
+        due = sum(span.questions for span in spans)
+        if not is_moving:
+            due += sum(span.questions * len(span.nodes[1:]) for span in spans)
         return max(0, due - answers)

@@ -24,6 +24,7 @@ from tests.support.lab_faults import (
     FAULTS,
     HEALTHY,
     INTENDED,
+    SAMPLE,
     VLAN,
     Fault,
     Part,
@@ -51,9 +52,9 @@ def with_faults(*faults: Fault) -> Trial:
     return Trial(name=" + ".join(one.name for one in faults), given=given, faults=faults)
 
 
-SAMPLE = {(one.code, one.repair): one for one in reversed(FAULTS)}.values()
-"""The first fault of each finding and kind of repair."""
-ALONE = [with_faults(one) for one in FAULTS if IS_LONG or one in SAMPLE]
+IN_LAB = [one for one in SAMPLE if not one.is_only_in_objects]
+"""`tests/programs/scenarios/test_answers.py` has the others."""
+ALONE = [with_faults(one) for one in FAULTS if IS_LONG or one in IN_LAB]
 PAIRS = [
     with_faults(*pair) for pair in random.Random(1).sample(possible_pairs(), 80 if IS_LONG else 2)
 ]

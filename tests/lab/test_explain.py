@@ -178,19 +178,10 @@ def test_pool_in_the_wrong_namespace(scene):
     scene.repair("wrong namespace")
 
 
-@pytest.mark.parametrize(
-    ("cause", "of_service"),
-    [
-        ('did you mean "lan"?', {"annotations": {POOL: "lam"}}),
-        ("loadBalancerClass", {"loadBalancerClass": "example.org/none"}),
-        ("is in no pool", {"loadBalancerIP": "192.0.2.1"}),
-    ],
-)
-def test_request_whose_correction_costs_something(scene, cause, of_service):
-    scene.apply(scene.lan(), advertisement(), scene.service(**of_service))
-    if "annotations" in of_service:
-        scene.cluster.wait_address(scene.name)
-    scene.repair_at_a_cost(cause)
+def test_request_whose_correction_costs_something(scene):
+    scene.apply(scene.lan(), advertisement(), scene.service(annotations={POOL: "lam"}))
+    scene.cluster.wait_address(scene.name)
+    scene.repair_at_a_cost('did you mean "lan"?')
 
 
 def test_sharing_with_different_selectors(scene):

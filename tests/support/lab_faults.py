@@ -55,6 +55,14 @@ class Fault(Change):
     lingers: bool = False
     """The finding outlasts the fault on purpose."""
 
+    @property
+    def is_only_in_objects(self) -> bool:
+        """Whether it can be tried without a kernel, a router or a service proxy."""
+        if self.part is Part.CLUSTER:
+            return self.code in {"networkUnavailable", "excludedByLabel"}
+        has_actions = any(change.inject for change in (self, *self.given))
+        return self.part in {Part.ADDRESS, Part.ADVERTISEMENT} and not has_actions
+
 
 def spec(**fields: Any) -> dict[str, Any]:
     return {"spec": fields}
@@ -795,6 +803,9 @@ FAULTS: Final = (
         **firewall("router", "ip", "prerouting", "ip daddr $far"),
     ),
 )
+
+SAMPLE: Final = {(one.code, one.repair): one for one in reversed(FAULTS)}.values()
+"""The first fault of each finding and kind of repair."""
 
 
 def possible_pairs() -> list[tuple[Fault, Fault]]:

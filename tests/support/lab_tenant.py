@@ -224,7 +224,7 @@ class Tenant:
         for role in _ORDER:
             if role in old and role not in new:
                 self.api.delete(_path(old[role]))
-            elif role in old and (patch := _difference(old[role], new[role])):
+            elif role in old and (patch := difference(old[role], new[role])):
                 self.patch(_path(new[role]), patch)
             elif role in new and role not in old:
                 if role == "service" and "holder" in new:
@@ -264,9 +264,9 @@ def _merged(old: Any, patch: Any) -> Any:
     return {key: value for key, value in both.items() if value is not None}
 
 
-def _difference(old: Any, new: Any) -> Any:
+def difference(old: Any, new: Any) -> Any:
     """Return the merge patch that leads from one to the other."""
     if not isinstance(old, dict) or not isinstance(new, dict):
         return new
     keys = (key for key in old | new if old.get(key) != new.get(key))
-    return {key: _difference(old.get(key), new.get(key)) for key in keys}
+    return {key: difference(old.get(key), new.get(key)) for key in keys}

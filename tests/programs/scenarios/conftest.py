@@ -1,3 +1,4 @@
+import gc
 from contextlib import ExitStack
 
 import pytest
@@ -7,7 +8,9 @@ from tests.support.scenario import running_scenario
 @pytest.fixture(autouse=True)
 def _in_memory(only_errors_logged):
     """Replaces the parent folder's fixture, because a scenario brings its own hosts."""
+    gc.disable()  # one collection afterwards is cheaper than many in between
     yield
+    gc.enable()
     assert [line for line in only_errors_logged if "exc_info" in line] == []
 
 

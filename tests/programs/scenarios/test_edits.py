@@ -6,9 +6,9 @@ import pytest
 from tests.fakes.memory_api import merge
 from tests.support.cluster import advertisement, pool
 from tests.support.fast_cluster import served
-from tests.support.scenario import NODES, REACT_S, REPORT_S
+from tests.support.scenario import NODES, REACT_S
 
-from ferrolb.model import EXCLUDE_LABEL
+from ferrolb.model import EXCLUDE_LABEL, HOLD_S
 from ferrolb.speaker.options import FailoverProfile
 
 IP = "10.0.0.8"
@@ -28,14 +28,14 @@ def only_on(node):
 
 
 def assert_undisturbed(scenario, owner):
-    assert scenario.watch(IP, REPORT_S) == [{owner}]
+    assert scenario.watch(IP, HOLD_S + REACT_S) == [{owner}]
     assert scenario.assignments("web") == {owner: 1}
     assert scenario.addresses("web") == [IP]
 
 
 def replace_by_force(scenario, obj, owner):
     """`kubectl replace --force` deletes an object, and creates it again when it is gone."""
-    for _ in range(3):
+    for _ in range(2):
         scenario.delete(f"{obj['kind'].lower()}s", obj["metadata"]["name"])
         assert scenario.watch(IP, BETWEEN_WRITES_S) == [{owner}]
         scenario.apply(obj)

@@ -2,7 +2,7 @@
 
 import pytest
 from tests.support.cluster import advertisement, pool, with_failback
-from tests.support.fast_cluster import served
+from tests.support.fast_cluster import DEAD_S, served
 from tests.support.scenario import REPORT_S, START_S
 
 from ferrolb.speaker.options import FailoverProfile
@@ -35,7 +35,7 @@ def test_an_owner_is_replaced_at_once_and_returns_without_a_gap(start_scenario, 
     successor = scenario.owner(IP)
     assert successor != owner
 
-    scenario.wait(REPORT_S)
+    scenario.wait(DEAD_S + AT_ONCE_S)
     scenario.start(owner)
     assert scenario.watch(IP, START_S) in ([{successor}, {owner}], [{owner}])
 
@@ -80,7 +80,7 @@ def test_the_address_leaves_within_a_second_if_the_node_follows_its_speaker(scen
 def test_with_failback_never_an_address_stays_until_the_annotation_says_otherwise(scenario):
     first = serve(scenario, with_failback("never"))
     scenario.power_off(first)
-    scenario.wait(REPORT_S)
+    scenario.wait(DEAD_S + AT_ONCE_S)
     second = scenario.owner(IP)
     scenario.start(first)
     assert scenario.watch(IP, START_S) == [{second}]

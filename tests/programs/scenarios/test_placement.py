@@ -6,9 +6,9 @@ from collections import Counter
 import pytest
 from tests.fakes.memory_api import merge
 from tests.support.cluster import advertisement, pool
-from tests.support.fast_cluster import served
+from tests.support.fast_cluster import DEAD_S, served
 from tests.support.planned_work import metrics_of
-from tests.support.scenario import NODES, REACT_S, REPORT_S, START_S, SUBNETS
+from tests.support.scenario import NODES, REACT_S, START_S, SUBNETS
 
 pytestmark = pytest.mark.rule("L1", "L2")
 
@@ -76,7 +76,7 @@ def test_three_addresses_of_each_family_are_on_three_nodes_and_only_a_dead_nodes
     assert places(scenario, "web") == before
 
     scenario.power_off(dead)
-    assert scenario.watch("10.0.0.2", REPORT_S) == [{living}]
+    assert scenario.watch("10.0.0.2", DEAD_S + REACT_S) == [{living}]
     after = places(scenario, "web")
     assert {ip for ip in before if before[ip] != after[ip]} == {"10.0.0.1", "fd00::1"}
     scenario.start(dead)

@@ -29,7 +29,7 @@ BUILD_IMAGE = $(if $(CONTAINER_TOOL),scripts/build_in_container.sh $(CONTAINER_T
 IMAGE_TOOLS = $(if $(CONTAINER_TOOL),,can-build-image $(STAMP))
 
 # The folders of tests, by what they need.
-QUICK := tests/unit tests/conformance tests/e2e
+QUICK := tests/programs tests/unit tests/conformance tests/e2e
 SIMULATIONS := tests/simulation tests/property
 LABS := tests/lab tests/interop tests/integration tests/deploy
 TOOLS := tests/tools tests/contract tests/image

@@ -8,7 +8,6 @@ from tests.support.switches import Kernel, Switch
 
 from ferrolb.model import InterfaceRule, MacAddress, ServiceKey
 from ferrolb.protocols.arp_ndp import (
-    CLAIM_INTERVAL_S,
     Announcer,
     ArpPacket,
     Claimed,
@@ -24,6 +23,9 @@ from ferrolb.protocols.arp_ndp import (
     encode_nd,
     solicited_node_group,
 )
+
+# Not imported, so that a change of the code fails a test.
+CLAIM_INTERVAL_S = 1.0
 
 ALL = InterfaceRule()
 WEB, DNS = ServiceKey("default", "web"), ServiceKey("default", "dns")

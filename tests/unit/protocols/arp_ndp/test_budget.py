@@ -67,3 +67,24 @@ def test_a_claim_is_answered_only_while_there_is_room():
     assert sum(taken(budget, is_probe=kind) for kind in (False, True)) == 11
     assert announcer.on_frame(1, claim, now=0.5).reply is None
     assert announcer.on_frame(1, claim, now=60.0).reply is not None
+
+
+def test_the_fourth_address_is_the_first_that_raises_the_limit():
+    for addresses, frames in (3, 11), (4, 4 * 6):
+        budget = ArpBudget()
+        budget.addresses = addresses
+        assert sum(taken(budget, is_probe=kind) for kind in (True, False)) == frames
+
+
+def test_a_probe_is_a_retry_for_900_ms():
+    budget = ArpBudget()
+    taken(budget, is_probe=False)
+    answered = [budget.take_answer("eth0", to=b"host", now=now) for now in (0, 0.89, 0.9)]
+    assert answered == [True, False, True]
+
+
+def test_a_new_interface_does_not_renew_the_budget_of_another():
+    budget = ArpBudget()
+    taken(budget, is_probe=True)
+    taken(budget, is_probe=True, now=1.0, interface="eth1")
+    assert taken(budget, is_probe=True, now=1.0) == 0

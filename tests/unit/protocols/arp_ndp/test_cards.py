@@ -226,3 +226,28 @@ def test_many_requested_addresses_are_described_by_few_prefixes():
     assert len(failed.networks) <= 4
     assert all(failed.serves([ip]) for ip in addresses)
     assert not failed.serves([ip_address("10.1.0.0")])
+
+
+def test_three_greetings_are_a_second_apart_and_repeated_at_most_every_five_seconds():
+    node, times = Node(card(1), card(2)), []
+    for eighth in range(12 * 8):
+        node.now = eighth / 8
+        times += [node.now] if node.announcer.greetings(now=node.now) else []
+        if node.now >= 3.875:
+            node.ask(1, 2)  # a request on both suggests that the switch was rewired
+    assert times == [0, 1, 2, 4, 5, 6, 9, 10, 11]
+
+
+def test_at_most_32_cards_greet_and_64_are_remembered_as_failed():
+    node = Node(*(card(n, f"10.{n}.0.0/24") for n in range(1, 66)))
+    assert len(node.announcer.greetings(now=0.0)) == 32
+    node.unplug(*range(1, 66), is_deleted=True)
+    assert len(node.reach.failed(lambda _: True)) == 64
+
+
+def test_an_address_is_taken_back_after_30_ms():
+    node = Node(card(1))
+    node.announcing()
+    node.announcer.take_back(VIP, now=0.5)
+    assert not node.announcer.frames_to_send(now=0.529)
+    assert node.announcer.frames_to_send(now=0.531)

@@ -4,11 +4,8 @@ from ipaddress import IPv4Address
 
 from ferrolb.model import MacAddress
 from ferrolb.protocols.arp_ndp import (
-    ANSWER_S,
     ASK_S,
-    CONFIRM_S,
     GONE_S,
-    MAX_CLAIMANTS,
     ROUND_INTERVAL_S,
     ROUNDS,
     ROUNDS_PER_TICK,
@@ -16,6 +13,11 @@ from ferrolb.protocols.arp_ndp import (
     ConflictEnded,
     ConflictWatch,
 )
+
+# Not imported, so that a change of the code fails a test.
+CONFIRM_S = 5.5
+ANSWER_S = 2.0
+MAX_CLAIMANTS = 256
 
 VIP = IPv4Address("10.0.0.5")
 HOST, OTHER = MacAddress(bytes.fromhex("0200000000bb")), MacAddress(bytes.fromhex("0200000000cc"))
@@ -109,3 +111,11 @@ def test_a_host_gets_its_time_to_answer():
     assert watch.on_deadline(now=CONFIRM_S) == ([VIP], [])
     assert watch.next_deadline() == CONFIRM_S + ANSWER_S
     assert watch.on_claim(VIP, HOST, now=CONFIRM_S + 0.1) == ConflictBegun(VIP, HOST)
+
+
+def test_a_conflict_ends_after_three_unanswered_probes_30_seconds_apart():
+    watch, asked_at = ConflictWatch(), []
+    watch.on_claim(VIP, HOST, now=0.0)
+    assert watch.on_claim(VIP, HOST, now=10.0)
+    told = run(watch, until=3600.0, has_it=lambda _, now: asked_at.append(now))
+    assert (asked_at, told) == ([40, 70, 100], [(130, ConflictEnded(VIP))])

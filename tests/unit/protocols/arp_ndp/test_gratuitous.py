@@ -5,12 +5,14 @@ from itertools import pairwise
 import pytest
 
 from ferrolb.protocols.arp_ndp.gratuitous import (
-    ROUND_INTERVAL_S,
-    ROUNDS,
-    ROUNDS_PER_TICK,
-    TICK_S,
     GratuitousSchedule,
 )
+
+# Not imported, so that a change of the code fails a test.
+ROUNDS = 5
+ROUND_INTERVAL_S = 1.1
+ROUNDS_PER_TICK = 64
+TICK_S = 0.01
 
 TARGET = (3, b"\x0a\0\0\x05")
 

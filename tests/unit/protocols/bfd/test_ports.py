@@ -23,3 +23,11 @@ def test_only_a_program_that_outlasts_the_removal_of_frr_is_waited_for(held_at, 
     history.frr_removed_at = 100
     history.on_held(3784, now=held_at)
     assert history.reserved(now=171) == reserved
+
+
+def test_a_removed_frr_has_a_minute_to_exit():
+    history = PortHistory()
+    history.frr_removed_at = 0
+    history.on_held(3784, now=60)
+    history.on_held(4784, now=60.1)
+    assert history.reserved(now=61) == {4784}

@@ -284,3 +284,76 @@ def test_sessions_that_send_early_come_to_one_beat_and_keep_their_intervals():
             times.extend(now for _ in session.packets_to_send(now=now, early=True))
     assert len({tuple(times[-100:]) for times in sent.values()}) == 1
     assert all(0.75 <= b - a <= 0.9 for times in sent.values() for a, b in pairwise(times))
+
+
+def test_the_peer_is_told_each_value_of_the_profile():
+    intervals = {"transmit_interval_ms": 110, "receive_interval_ms": 120, "echo_interval_ms": 130}
+    session = session_in(UP, detect_multiplier=7, **intervals)
+    assert at(session, 0.3) == [ControlPacket(UP, 0, 7, OURS, THEIRS, 110_000, 120_000, 130_000)]
+
+
+def test_faster_sending_and_slower_detection_do_not_wait_for_the_final():
+    session = session_in(UP)
+    session.configure(settings(transmit_interval_ms=100, receive_interval_ms=1000))
+    hear(session, required_min_rx_us=1)
+    assert session.next_deadline() == 0.1
+    assert [at(session, now)[0].state for now in (2.99, 3)] == [UP, DOWN]
+
+
+def test_jitter_takes_at_most_a_quarter_of_the_interval():
+    """Section 6.8.7."""
+    session = session_in(DOWN)
+    assert not session.packets_to_send(now=0.749, early=True)
+    assert session.packets_to_send(now=0.75, early=True)
+
+
+@pytest.mark.parametrize(
+    ("state", "multiplier", "seconds"), [(UP, 5, 1.5), (UP, 50, 3), (DOWN, 5, 0)]
+)
+def test_admin_down_lasts_at_most_three_seconds_and_only_for_a_peer(state, multiplier, seconds):
+    session = session_in(state, detect_multiplier=multiplier)
+    session.shut_down(now=0.5)
+    at(session, 0.499 + seconds)
+    assert not session.is_finished
+    at(session, 0.5 + seconds)
+    assert session.is_finished
+
+
+@pytest.mark.parametrize(
+    ("intervals", "configured", "sent"),
+    [
+        ([1.39] * 3, 3, 3),
+        ([1.41] * 3, 3, 5),
+        ([2] * 3, 254, 255),
+        ([2] * 3 + [1.01] * 197, 3, 5),
+        ([2] * 3 + [1.01] * 198, 3, 3),
+    ],
+)
+def test_three_gaps_in_200_packets_add_two_to_both_multipliers(intervals, configured, sent):
+    session, now = session_in(UP, detect_multiplier=configured), 0.0
+    hear(session)
+    for interval in intervals:
+        now += 0.3 * interval
+        [packet] = hear(session, now)
+    assert packet.detect_mult == sent
+    detected_at = now + 0.3 * (3 if sent == configured else 5)
+    assert [at(session, detected_at + s)[0].state for s in (-0.001, 0.001)] == [UP, DOWN]
+
+
+def test_a_returned_echo_makes_up_for_the_lost_ones():
+    session = session_in(UP, is_echo=True, jitter=0.8)
+    for number in range(12):
+        now = number * 0.041  # just over the default of 50 ms with this jitter
+        assert session.take_echo(now=now)
+        assert session.next_deadline() <= now + 0.041
+        if number % 3 == 0:
+            session.echo.on_returned()
+
+
+def test_a_later_packet_cancels_neither_a_final_nor_a_confirmed_end():
+    polled, ending = session_in(UP), session_in(ADMIN_DOWN)
+    polled.on_packet(PEER._replace(is_poll=True), ttl=255, now=0.0)
+    assert [packet.is_final for packet in hear(polled)] == [True]
+    hear(ending, state=DOWN)
+    hear(ending)
+    assert ending.is_finished

@@ -8,18 +8,7 @@ from tests.support.gossip_network import address_of, claim, keyring_of
 from tests.support.lone_member import LoneMember
 
 from ferrolb.protocols.codec import WireError
-from ferrolb.protocols.gossip import INCOMING_STREAMS_MAX, DropReason, JoinFailed
-from ferrolb.protocols.gossip.constants import (
-    FRAME_MAX_BYTES,
-    INFLATED_STREAM_MAX_BYTES,
-    MEMBERS_MAX,
-    MESSAGES_PER_DATAGRAM_MAX,
-    PLAIN_STREAM_MAX_BYTES,
-    RELAYS_MAX,
-    RELAYS_PER_S,
-    STREAM_BUFFERS_MAX_BYTES,
-    USER_MESSAGE_MAX_BYTES,
-)
+from ferrolb.protocols.gossip import DropReason, JoinFailed
 from ferrolb.protocols.gossip.errors import MalformedError
 from ferrolb.protocols.gossip.framing import OpenedDatagram, compound, compressed, with_checksum
 from ferrolb.protocols.gossip.messages import (
@@ -32,6 +21,18 @@ from ferrolb.protocols.gossip.messages import (
 )
 from ferrolb.protocols.gossip.msgpack import pack_map, pack_raw, pack_signed
 from ferrolb.protocols.gossip.parser import StreamParser
+
+# Not imported, so that a change of the code fails a test.
+FRAME_MAX_BYTES = 20 << 20
+INCOMING_STREAMS_MAX = 128
+INFLATED_STREAM_MAX_BYTES = 2 << 20
+MEMBERS_MAX = 5000
+MESSAGES_PER_DATAGRAM_MAX = 2048
+PLAIN_STREAM_MAX_BYTES = 2 << 20
+RELAYS_MAX = 256
+RELAYS_PER_S = 100
+STREAM_BUFFERS_MAX_BYTES = 32 << 20
+USER_MESSAGE_MAX_BYTES = 65_536
 
 STRANGER = address_of(60_000)
 

@@ -8,7 +8,9 @@ from tests.support.gossip_network import GossipNetwork, address_of, claim
 from ferrolb.protocols.gossip import MemberHeard, MemberState
 from ferrolb.protocols.gossip.framing import OpenedDatagram
 from ferrolb.protocols.gossip.messages import Ack, Dead, Suspect, User, encode_message
-from ferrolb.protocols.gossip.pings import PINGS_MAX
+
+# Not imported, so that a change of the code fails a test.
+PINGS_MAX = 1024
 
 NOW = 1000.0
 PEER = "n" * 200

@@ -4,7 +4,9 @@ import pytest
 from tests.support.gossip_network import GossipNetwork, address_of
 
 from ferrolb.protocols.gossip import Transport
-from ferrolb.protocols.gossip.port_check import PEERS_MAX
+
+# Not imported, so that a change of the code fails a test.
+PEERS_MAX = 4
 
 NAMED_S = 22
 

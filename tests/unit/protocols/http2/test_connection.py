@@ -204,3 +204,55 @@ def test_a_server_that_breaks_the_protocol(frames, why):
     with pytest.raises(WireError, match=why) as caught:
         client.on_bytes(b"".join(frames))
     assert isinstance(caught.value, Http2Error) or "wanted" in why
+
+
+def test_the_client_refuses_push_and_offers_1_mib_a_stream_and_16_mib_in_all(pair):
+    pair.pass_on()
+    settings = pair.server.remote_settings
+    assert (settings.enable_push, settings.initial_window_size) == (0, 2**20)
+    assert pair.server.outbound_flow_control_window == 2**24
+
+
+def test_a_streams_window_is_refilled_each_time_that_half_is_read():
+    client = ClientConnection()
+    stream = client.ask(ASKED)
+    client.bytes_to_send()
+    for _ in range(3):
+        client.on_bytes(frame(0, 0, stream, "00" * 2**14) * 2**5)
+        client.on_read(stream, 2**19 - 1)
+        assert not client.has_bytes_to_send
+        client.on_read(stream, 1)
+        assert client.bytes_to_send() == frame(8, 0, stream, f"{2**19:08x}")
+
+
+def test_a_frame_has_at_most_16384_bytes():
+    """RFC 9113 section 4.2."""
+    client = ClientConnection()
+    assert client.on_bytes(frame(0, 0, 1, "00" * 16_384)) == []
+    with pytest.raises(Http2Error, match="a frame of 16385"):
+        client.on_bytes(frame(0, 0, 1, "00" * 16_385))
+
+
+def test_a_server_learns_of_a_cancelled_request(pair):
+    stream = pair.client.ask(ASKED)
+    pair.client.cancel(stream)
+    reset = pair.pass_on()[1][-1]
+    assert (reset.stream_id, reset.error_code.name) == (stream, "CANCEL")
+
+
+@pytest.mark.parametrize(
+    ("frames", "wants_http1"),
+    [
+        pytest.param([frame(3, 0, 1, "0000000d")], True, id="reset: HTTP_1_1_REQUIRED"),
+        pytest.param([frame(7, body="00000000 0000000d")], True, id="HTTP_1_1_REQUIRED"),
+        pytest.param([frame(7, body="00000000 00000001")], True, id="PROTOCOL_ERROR"),
+        pytest.param([frame(1, 4, 1, OK), frame(7, body="00000000 00000001")], False, id="later"),
+        pytest.param([frame(7, body="00000000 00000000")], False, id="NO_ERROR"),
+    ],
+)
+def test_which_errors_lead_back_to_http_1(frames, wants_http1):
+    client = ClientConnection()
+    client.ask(ASKED)
+    data = frame(4) + b"".join(frames)
+    *_, reset = (event for byte in data for event in client.on_bytes(bytes([byte])))
+    assert (client.wants_http1, client.has_room(), reset.is_refused) == (wants_http1, False, True)

@@ -8,7 +8,7 @@ from tests.support.announcing import A, B, C, ad, ends, gossiping, make_node, ma
 from tests.support.builders import make_service
 from tests.support.frames import interface_of
 
-from ferrolb.decisions.announce import PROXY_WAIT_S, Awaited, Pods, Proxy, Reporter, decide
+from ferrolb.decisions.announce import Awaited, Pods, Proxy, Reporter, decide
 from ferrolb.decisions.election import (
     MARK,
     Report,
@@ -16,9 +16,13 @@ from ferrolb.decisions.election import (
     read_report,
     with_report,
 )
-from ferrolb.decisions.election.metadata import MAX_BYTES, shortened
+from ferrolb.decisions.election.metadata import shortened
 from ferrolb.model import FailedInterface
 from ferrolb.protocols.arp_ndp import Reach
+
+# Not imported, so that a change of the code fails a test.
+PROXY_WAIT_S = 60.0
+MAX_BYTES = 512
 
 IP = "10.20.30.1"
 FIRST, SECOND, THIRD = elect(ip_address(IP), (A, B, C), scores={})

@@ -1,7 +1,11 @@
 import pytest
 
-from ferrolb.decisions.announce import DELAY_S, TOLD_AT_ONCE, WarningDelays
+from ferrolb.decisions.announce import WarningDelays
 from ferrolb.model import ServiceKey
+
+# Not imported, so that a change of the code fails a test.
+DELAY_S = 10.0
+TOLD_AT_ONCE = 50
 
 KEY, OTHER = ServiceKey("default", "web"), ServiceKey("default", "other")
 

@@ -156,7 +156,12 @@ class _Speaker:
         )
         self._layer2 = Layer2(shared, interfaces, speakers, changed=self._on_announced)
         self._bgp = Bgp(
-            shared, interfaces.monitor, speakers, wake_all=self._wake, reload=self._reload
+            shared,
+            interfaces.monitor,
+            speakers,
+            wake_all=self._wake,
+            reload=self._reload,
+            changed=self._maintenance.touch,
         )
         self._connections: Connections | None = None
         if options.keeps_connections:

@@ -60,16 +60,19 @@ class Bgp:
         *,
         wake_all: Callable[[], None],
         reload: Callable[[], None],
+        changed: Callable[[], None] = lambda: None,
     ) -> None:
         """Create the speaker's BGP backends, route announcer and status reporting.
 
         `wake_all` queues all Services for reconciling; `reload` reloads the configuration.
+        `changed` is called when a router gains or loses a Service's routes.
         """
         options = shared.options
         self._shared = shared
         self._monitor = monitor
         self._wake_all = wake_all
         self._reload = reload
+        self._changed = changed
         self._restarts = Restarts()
         self._restart_timer = clock.Timer(self._update_links)
         self._backend_changed = asyncio.Event()
@@ -90,7 +93,7 @@ class Bgp:
             node=shared.node,
             metrics=shared.metrics,
             recorder=shared.recorder,
-            status_changed=self._statuses.touch,
+            status_changed=self._on_announced,
             is_resumed=lambda key: shared.life.is_resuming and self._statuses.is_reported(key),
         )
         self._native = NativeBgp(
@@ -224,6 +227,10 @@ class Bgp:
         if node is None:
             return False
         return node.is_ready and not (node.is_cordoned or node_from(node).is_in_maintenance)
+
+    def _on_announced(self, key: ServiceKey) -> None:
+        self._statuses.touch(key)
+        self._changed()
 
     def _on_backend(self) -> None:
         self._routes.refresh()

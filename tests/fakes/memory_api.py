@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import Counter, defaultdict
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, contextmanager
 from datetime import UTC, datetime
 from functools import reduce
 
@@ -142,26 +142,32 @@ class MemoryApi:
 
     @asynccontextmanager
     async def stream_watch(self, path, options):
-        plural, namespace, _ = _parse(path)
         waiting = asyncio.Queue()
+
+        async def lines():
+            while True:
+                yield await waiting.get()
+
+        with self.watching(path, options, waiting.put_nowait):
+            yield lines()
+
+    @contextmanager
+    def watching(self, path, options, on_line):
+        plural, namespace, _ = _parse(path)
 
         def send(version, old, new):
             was_selected = _is_selected(old, namespace, options)
             if _is_selected(new, namespace, options):
-                waiting.put_nowait({"type": "MODIFIED" if was_selected else "ADDED", "object": new})
+                on_line(encode({"type": "MODIFIED" if was_selected else "ADDED", "object": new}))
             elif was_selected:
                 last = merge(old, {"metadata": {"resourceVersion": str(version)}})
-                waiting.put_nowait({"type": "DELETED", "object": last})
-
-        async def lines():
-            while True:
-                yield encode(await waiting.get())
+                on_line(encode({"type": "DELETED", "object": last}))
 
         for entry in self._history[plural]:
             if entry[0] > int(options.resource_version):
                 send(*entry)
         self._watches[plural].append(send)
         try:
-            yield lines()
+            yield
         finally:
             self._watches[plural].remove(send)

@@ -1,0 +1,186 @@
+"""A router for `memory_hosts`. It reads what the speakers' real BGP sessions send."""
+
+import asyncio
+import errno
+from ipaddress import ip_address
+
+from tests.fakes.memory_hosts import HOST
+from tests.fakes.memory_sockets import Loop, OnHost, Socket
+from tests.support.bgp_table import message
+
+from ferrolb.platform import clock
+from ferrolb.platform.net import BfdReport, BfdStatus
+from ferrolb.protocols.bgp import MessageType, SessionTerms
+from ferrolb.protocols.bgp.framing import Framer
+from ferrolb.protocols.bgp.opening import decode_open
+from ferrolb.protocols.bgp.update import decode_update
+
+ASN = 64512
+LINK_LOCAL = ip_address("fe80::fe")
+_FAMILIES_AND_ASN = bytes.fromhex("0104 00010001 0104 00020001 0506 000100010002 4104 0000fc00")
+_GRACEFUL_RESTART = bytes.fromhex("4002 4078")
+
+
+class Router:
+    def __init__(self):
+        self.sessions = {}
+        """By the host's name."""
+        self.refused = set()
+        self.has_graceful_restart = True
+        self.ceases = []
+        """The host's name and the subcode of each NOTIFICATION."""
+
+    def refuse(self, name):
+        self.refused.add(name)
+        if name in self.sessions:
+            self.sessions[name].abort()
+
+    def hello(self):
+        """Return an OPEN without a hold time, and the KEEPALIVE that confirms the speaker's."""
+        offered = _FAMILIES_AND_ASN + (_GRACEFUL_RESTART if self.has_graceful_restart else b"")
+        parameters = bytes([len(offered) + 2, 2, len(offered)]) + offered
+        body = bytes.fromhex("04 fc00 0000 0a00fffe") + parameters
+        return message(MessageType.OPEN, body) + message(MessageType.KEEPALIVE)
+
+
+class Connection(OnHost, asyncio.Transport):
+    """The speaker's socket and transport, and what the router has read from it."""
+
+    def __init__(self, endpoint):
+        OnHost.__init__(self)
+        self.endpoint = endpoint
+        self.open = None
+        self.routes = {}
+        first = self.host.interfaces[1]
+        usual = first.link_local if endpoint.address.is_link_local else first.addresses[0]
+        self.source = endpoint.source_address or usual
+        self._router = self.host.network.routers.get(endpoint.address)
+        self._framer = Framer()
+        self._protocol = None
+
+    def connect(self, protocol):
+        self.host.note("BGP")
+        if self._router is None or self.host.name in self._router.refused:
+            raise ConnectionRefusedError(errno.ECONNREFUSED, "refused")
+        self._protocol = protocol
+        protocol.connection_made(self)
+        self.call(protocol.data_received, self._router.hello())
+
+    def write(self, data):
+        for kind, body in self._framer.feed(data):
+            if kind is MessageType.OPEN:
+                self.open = decode_open(body)
+                self._router.sessions[self.host.name] = self
+            elif kind is MessageType.UPDATE:
+                self._update(decode_update(body, SessionTerms(is_internal=self.open.asn == ASN)))
+            elif kind is MessageType.NOTIFICATION:
+                self._router.ceases.append((self.host.name, body[1]))
+                self.abort()
+
+    def _update(self, update):
+        for family, prefixes in update.withdrawn.items():
+            for prefix in prefixes:
+                del self.routes[_text(prefix, family)]
+        for family, prefixes in update.announced.items():
+            self.routes |= {_text(prefix, family): update.attributes for prefix in prefixes}
+
+    def abort(self):
+        if self._protocol:
+            self.call(self._protocol.connection_lost, None)
+            self._protocol = None
+            self._router.sessions.pop(self.host.name, None)
+
+    close = write_eof = abort
+
+    def is_closing(self):
+        return self._protocol is None
+
+    def resume_reading(self):
+        pass
+
+    def getsockname(self, *_):
+        return str(self.source), 0
+
+    get_extra_info = getsockname
+
+
+def _text(prefix, family):
+    packed = prefix[1:].ljust(4 if family.version == 4 else 16, b"\0")
+    return f"{ip_address(packed)}/{prefix[0]}"
+
+
+class RoutedLoop(Loop):
+    """Connects nothing but a `Connection`."""
+
+    async def sock_connect(self, sock, _address):
+        assert isinstance(sock, Connection), "a program has opened a real socket"
+
+    async def create_connection(self, make_protocol, *, sock):
+        sock.connect(make_protocol())
+
+
+class DiscoverySocket(Socket):
+    def __init__(self, _interface):
+        super().__init__()
+
+    def advertise(self):
+        self.host.note("router advertisement")
+
+    def solicit(self):
+        self.deliver(LINK_LOCAL)
+
+    read = Socket.recv
+
+
+class BgpListener:
+    def __init__(self, port, *, find):
+        if port in HOST.get().ports:
+            raise OSError(errno.EADDRINUSE, "in use")
+        self.port = port
+        self.find = find
+        self.passwords = {}
+
+    def set_passwords(self, passwords):
+        self.passwords = passwords
+
+    async def run(self):
+        HOST.get().bgp_listener = self
+        await asyncio.Event().wait()
+
+
+class BfdProcess(OnHost):
+    """Sessions are up at once, until a test reports another state."""
+
+    def __init__(self, on_reports):
+        super().__init__()
+        self.host.bfd = self
+        self.is_running = False
+        self.sessions = {}
+        self.dies = asyncio.Event()
+        self._on_reports = on_reports
+        self._state = "Up"
+
+    def set_sessions(self, sessions):
+        self.sessions = dict(sessions)
+        self.report(self._state)
+
+    def report(self, state, **fields):
+        self._state = state
+        if self.is_running:
+            status = BfdStatus(state=state, remote_state=state)
+            reports = [BfdReport(path=path, status=status, **fields) for path in self.sessions]
+            self.call(self._on_reports, reports)
+
+    def time_out(self):
+        self.report("Down", failed_after=clock.now())
+
+    def on_frr_removed(self):
+        self.host.note("BFD's ports")
+
+    async def run(self):
+        self.is_running = True
+        self.report(self._state)
+        await self.dies.wait()
+        self.dies.clear()
+        self.is_running = False
+        raise OSError("killed")

@@ -1,0 +1,164 @@
+"""Runs whole controllers and speakers on `memory_hosts`, in virtual time."""
+
+import asyncio
+from contextlib import asynccontextmanager
+from functools import wraps
+from ipaddress import ip_address
+from pathlib import Path
+
+from tests.fakes.memory_api import merge
+from tests.fakes.memory_clients import Server
+from tests.fakes.memory_hosts import GATEWAY, HOST, Network
+from tests.fakes.memory_router import LINK_LOCAL, RoutedLoop, Router
+from tests.programs import objects, sights
+
+from ferrolb.controller import ControllerOptions, run_controller
+from ferrolb.speaker import GossipOptions, SpeakerOptions, run_speaker
+
+AT_ONCE_S = 0.2
+"""Enough for a few packets and a round of gossip, and less than any periodic check takes."""
+REPORT_S = 2.5
+"""Speakers sample their facts every 2 s, and other reports gather changes for up to 1 s."""
+WARNING_S = 12.5
+"""A Service must be unannounced for 10 s, with 1 s to gather changes before and after."""
+REMARK_S = 6.5
+"""What another object could mend must last 5 s, with 0.5 s to gather changes before and after."""
+RETURN_S = 6.0
+"""Watches find a returned API server within 5 s."""
+TAKEAWAY_S = 5.0
+"""A Service keeps an address so long after its pool has lost it."""
+HOLD_S = 7.5 + AT_ONCE_S
+"""Speakers await further deletions for 0.5 s, and use a former configuration for up to 7 s."""
+
+CONTROLLER = ("c1",)
+ONE_SPEAKER = ("n1",)
+SPEAKERS = ("n1", "n2")
+ALL = CONTROLLER + SPEAKERS
+
+_COMMON = {"namespace": objects.OWN, "port": 0, "health_probe_port": 0}
+_NO_FILE = Path("/nonexistent")
+
+
+def in_virtual_time(test):
+    @wraps(test)
+    def run(**arguments):
+        with asyncio.Runner(loop_factory=RoutedLoop) as runner:
+            runner.run(test(**arguments))
+
+    return run
+
+
+class Cluster:
+    """Speakers run on the hosts n1, n2 and so on, and controllers on c1 and c2."""
+
+    def __init__(self, group):
+        self.server = Server()
+        self.network = Network(self.server)
+        self.router = Router()
+        self.network.routers = dict.fromkeys((GATEWAY, LINK_LOCAL), self.router)
+        self.tasks = {}
+        self._described = {}
+        self._group = group
+
+    def __getitem__(self, name):
+        return self.network.host(name)
+
+    def get(self, key):
+        plural, name = objects.locate(key)
+        return self.server.objects[plural].get(name)
+
+    def described_with(self, patch):
+        return merge(self._described, patch)
+
+    def change(self, *patches):
+        patch = objects.joined(*patches)
+        self._described = merge(self._described, patch)
+        for key, fields in patch.items():
+            kind, name = key.split()
+            if kind == "Links":
+                self[name].set_interfaces(self._described[key])
+            elif fields is None and kind != "Flags":
+                self.server.remove(*objects.locate(key))
+            elif kind != "Flags":
+                obj = merge(self.get(key) or objects.empty_object(key), fields)
+                self.server.put(objects.locate(key)[0], obj)
+
+    def start(self, *names):
+        for name in names:
+            self.tasks[name] = self._group.create_task(self._run(name))
+
+    async def _run(self, name):
+        HOST.set(self[name])
+        if name.startswith("c"):
+            flags = self._described.get("Flags controller", {})
+            await run_controller(ControllerOptions(**_COMMON, pod_name=name, **flags))
+            return
+        gossip = GossipOptions(
+            bind_address=ip_address(self.get(f"Pod {name}")["status"]["podIP"]),
+            labels="component=speaker",
+            **{"tuning_file": _NO_FILE, **self._described.get("Flags gossip", {})},
+        )
+        flags = {"exclude_file": _NO_FILE, **self._described.get("Flags speaker", {})}
+        flags["gossip"] = gossip if flags.get("gossip", True) else None
+        await run_speaker(SpeakerOptions(**_COMMON, node_name=name, pod_name=name, **flags))
+
+    def stop(self, name):
+        """Send SIGTERM; return what to await for the program's end."""
+        task = self.tasks.pop(name)
+        task.cancel()
+        return self._group.create_task(asyncio.wait([task]))
+
+    def kill(self, name):
+        """Send SIGKILL to a speaker: only its kernel says goodbye."""
+        host = self[name]
+        host.streams.close()
+        host.gossip.close()
+        host.api.cut()
+        host.is_killed = True
+        self.stop(name)
+
+    def unplug(self, name):
+        self[name].is_cut = True
+        self[name].api.cut()
+
+    def plug(self, name):
+        self[name].is_cut = False
+        self[name].api.mend()
+
+    async def after(self, seconds):
+        """Wait, and return all that users and peers then see."""
+        await asyncio.sleep(seconds)
+        return await sights.look(self)
+
+
+@asynccontextmanager
+async def prepared(*patches):
+    """Yield the usual cluster with these changes. No program runs yet."""
+    async with asyncio.TaskGroup() as group:
+        cluster = Cluster(group)
+        cluster.change(objects.usual_with(*patches))
+        try:
+            yield cluster
+        except AssertionError as error:  # the group would wrap it
+            failure = error
+        else:
+            failure = None
+        for task in cluster.tasks.values():
+            task.cancel()
+    if failure:
+        raise failure
+
+
+@asynccontextmanager
+async def running(programs, *patches, for_s=REPORT_S):
+    """Yield a cluster in which these programs have run for a while.
+
+    Without a controller, the Service has its address from an earlier one.
+    """
+    earlier = {} if "c1" in programs else objects.assigned(objects.WEB, objects.IP)
+    absent = {f"Pod {name}": None for name in SPEAKERS if name not in programs}
+    async with prepared(earlier, absent, *patches) as cluster:
+        cluster.start(*programs)
+        if for_s:  # with 0, a test can prepare the hosts before any program has begun
+            await asyncio.sleep(for_s)
+        yield cluster

@@ -1,0 +1,24 @@
+import gc
+
+import pytest
+from tests.fakes.memory_platform import replace_platform
+from tests.programs.sights import Sight
+
+pytest.register_assert_rewrite("tests.programs.convergence")
+
+
+@pytest.fixture(autouse=True)
+def _in_memory(monkeypatch, only_errors_logged, caplog):
+    """Give the programs hosts in memory, and fail if one has survived an exception."""
+    replace_platform(monkeypatch)
+    gc.disable()  # one collection afterwards is cheaper than many in between
+    yield
+    gc.enable()
+    assert [line for line in only_errors_logged if "exc_info" in line] == []
+    assert [record for record in caplog.get_records("call") if record.exc_info] == []
+
+
+def pytest_assertrepr_compare(op, left, right):
+    if isinstance(right, Sight):
+        return [f"{left!r} {op} these lines:", *sorted(right.matching(left.split()[0]))]
+    return None

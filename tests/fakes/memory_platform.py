@@ -4,6 +4,7 @@ import asyncio
 import sys
 from collections import Counter
 from contextlib import nullcontext
+from datetime import UTC, datetime, timedelta
 from functools import cache
 from ipaddress import ip_address, ip_network
 from random import Random
@@ -21,6 +22,7 @@ from ferrolb.speaker.bgp.unnumbered import Discovery
 from ferrolb.speaker.layer2.leftovers import Leftovers
 
 PODS = ip_network("10.244.0.0/16")
+_EPOCH = datetime(2026, 1, 1, tzinfo=UTC)
 
 
 class InterfaceMonitor(memory_sockets.OnHost):
@@ -245,6 +247,9 @@ def replace_platform(monkeypatch):
     monkeypatch.setattr("ferrolb.platform.kube.jitter._RANDOM", chance)
     monkeypatch.setattr("asyncio.to_thread", _at_once)
     monkeypatch.setattr("ferrolb.controller.program.hold_identity", _identity)
+    # a speaker reports anew when the two clocks drift apart
+    wall = SimpleNamespace(now=lambda _: _EPOCH + timedelta(seconds=clock.now()))
+    monkeypatch.setattr("ferrolb.speaker.facts.component.datetime", wall)
     no_cpu = SimpleNamespace(process_time=float)
     monkeypatch.setattr("ferrolb.speaker.kernel_rules.reconciler.time", no_cpu)
 

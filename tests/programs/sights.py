@@ -3,7 +3,7 @@
 import asyncio
 import json
 import re
-from fnmatch import fnmatchcase
+from functools import cache
 from ipaddress import ip_address
 
 from tests.fakes.memory_hosts import ARP, DELAY_S, read_arp
@@ -23,8 +23,7 @@ class Sight:
         return bool(self.matching(pattern))
 
     def matching(self, *patterns):
-        globs = [pattern.replace("[", "[[]") + "*" for pattern in patterns]
-        return {line for line in self.lines for glob in globs if fnmatchcase(line, glob)}
+        return {line for one in patterns for line in filter(_compiled(one).match, self.lines)}
 
     @property
     def owners(self):
@@ -38,6 +37,12 @@ class Sight:
 
     def __repr__(self):
         return "\n".join(sorted(self.lines))
+
+
+@cache
+def _compiled(pattern):
+    whole_number = r"(?!\d)" if pattern[-1].isdigit() else ""
+    return re.compile(".*".join(map(re.escape, pattern.split("*"))) + whole_number, re.DOTALL)
 
 
 async def look(cluster):
@@ -116,7 +121,7 @@ def _fields(prefix, value, path=()):
     elif isinstance(value, list):
         for part in value:
             yield from _fields(prefix, part, path)
-    elif not re.match(r"\d{4}-\d\d-\d\dT", str(value)):  # the wall clock is the real one
+    elif not re.match(r"\d{4}-\d\d-\d\dT", str(value)):  # times differ from run to run
         yield f"{prefix}{'.'.join(path)}={value}"
 
 

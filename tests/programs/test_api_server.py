@@ -91,7 +91,8 @@ async def test_what_failed_in_an_outage_is_written_when_it_ends(host, given, pat
         cluster[host].api.cut()
         await asyncio.sleep(OUTAGE_S)
         cluster[host].api.mend()
-        sight = await cluster.after(RETURN_S)
+        # a speaker needs only its first watch back; the controller lists again
+        sight = await cluster.after(RETURN_S if host == "c1" else REPORT_S)
         for line in lines:
             assert line in sight
 

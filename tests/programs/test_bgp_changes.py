@@ -10,7 +10,7 @@ from tests.programs.cluster import (
     WARNING_S,
     in_virtual_time,
 )
-from tests.programs.convergence import KEPT_AT_START, Change, check, each_of
+from tests.programs.convergence import FORMER_INTERFACES, KEPT_AT_START, Change, check, each_of
 from tests.programs.objects import (
     BFD,
     BGP,
@@ -99,6 +99,12 @@ CHANGES = {
         {PEER: None},
         reported_s=WARNING_S,
     ),
+    "endpoints without a session": native(
+        pods(),
+        "no gauge n1 ferrolb_services_silent*outer",
+        spec(PEER, peerAddress="10.0.7.7"),
+        reported_s=WARNING_S,
+    ),
     "a peer's Node": native(labelled("Node n1"), "session", spec(PEER, nodeSelectors=SELECTED)),
     "an advertisement": native({ROUTES: None}, "no route", takes_s=HOLD_S),
     "an advertisement's Node": native(
@@ -148,6 +154,7 @@ CHANGES = {
         "session * to=fe80::fe port=179 device=eth1",
         spec(PEER, peerAddress=None, interface="eth1"),
         reported_s=5 + REPORT_S,  # a new speaker awaits the session so long
+        remembered=FORMER_INTERFACES,
     ),
     "frr-k8s: a Service": frr_k8s({WEB: None}, f"no frr *prefixes={IP}/32"),
     "frr-k8s: a peer": frr_k8s(spec(PEER, peerPort=1179), "frr *port=1179"),
@@ -166,6 +173,9 @@ CHANGES = {
     ),
     "frr-k8s: a source address": frr_k8s(
         SECOND_ADDRESS, "frr *=10.0.8.1", spec(PEER, sourceAddress="10.0.8.1")
+    ),
+    "frr-k8s: a peer's source": frr_k8s(
+        spec(PEER, sourceAddress="10.0.8.1"), "frr *=10.0.8.1", SECOND_ADDRESS
     ),
     "frr-k8s: its state": frr_k8s(
         status("FRRNodeState n1", lastReloadResult="no such line"),

@@ -233,6 +233,14 @@ async def test_addresses_in_a_restored_backup_are_adopted_before_any_is_assigned
 
 
 @in_virtual_time
+async def test_a_new_controller_adopts_addresses_before_it_assigns_any():
+    async with running(
+        CONTROLLER, assigned(WEB, IP), service("early", loadBalancerIP=IP)
+    ) as cluster:
+        assert (await cluster.after(0)).matching("address") == {f"address web {IP} from p"}
+
+
+@in_virtual_time
 async def test_pools_that_went_with_their_definition_take_no_address_away_after_a_restart():
     async with prepared(assigned(WEB, IP), {POOL: None}) as cluster:
         cluster.change({"CustomResourceDefinition ipaddresspools.metallb.io": {}})

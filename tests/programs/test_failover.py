@@ -7,7 +7,6 @@ from ipaddress import ip_address
 import pytest
 from tests.fakes.memory_hosts import read_arp
 from tests.programs.cluster import (
-    ALL,
     AT_ONCE_S,
     CONTROLLER,
     ONE_SPEAKER,
@@ -26,6 +25,7 @@ from tests.programs.objects import (
     LOCAL,
     MAINTENANCE,
     NO_GOSSIP,
+    NO_PROBES,
     SLOW_FAILOVER,
     WEB,
     annotated,
@@ -140,7 +140,8 @@ async def test_a_stopping_speaker_answers_until_its_successor_does(mode):
             if "n2" in sight.owners:
                 break
         assert (await cluster.after(0.01)).owners == ["n2"]
-        await ended
+        await asyncio.sleep(0.5)  # for the gossip's goodbye
+        assert ended.done()
 
 
 @in_virtual_time
@@ -264,6 +265,22 @@ async def test_a_service_is_warned_once_the_pods_confirm_that_its_node_has_no_sp
         assert "event Service web Warning notAnnounced" in await cluster.after(5 + WARNING_S)
 
 
+@in_virtual_time
+async def test_a_stand_in_writes_the_status_that_the_absent_speaker_has_not():
+    async with running(SPEAKERS, for_s=0) as cluster:
+        cluster["n1"].api.forbidden = {"create servicel2statuses"}
+        assert "status" not in await cluster.after(REPORT_S)
+        await cluster.stop("n1")
+        assert "status layer2 web n1" in await cluster.after(AT_ONCE_S)
+
+
+@in_virtual_time
+async def test_a_node_that_loses_its_own_address_does_not_veto_the_takeover():
+    async with running(SPEAKERS, NO_PROBES) as cluster:
+        cluster.change({"Links n1": {"eth0": {"addresses": ()}}})
+        assert (await cluster.after(2 * FAILOVER_S + AT_ONCE_S)).owners == ["n2"]
+
+
 DROPPING = flags("speaker", drops_dead_endpoints=True) | flags(
     "controller", drops_dead_endpoints=True
 )
@@ -275,7 +292,10 @@ ASKS_FOR_DROPPING = labelled(WEB, "ferrolb.io/drop-dead-endpoints", "true")
 async def test_the_pod_of_a_dead_node_is_marked_if_its_service_asks(asks):
     pod = "Pod default/web-n2"
     given = (node("n3"), DROPPING, {pod: {}}, ASKS_FOR_DROPPING if asks else {})
-    async with running((*ALL, "n3"), *given, for_s=2 * REPORT_S) as cluster:
+    async with running(("c1", "n1", "n3"), *given, for_s=1) as cluster:
+        cluster.change(node("n2"))
+        cluster.start("n2")
+        await asyncio.sleep(2 * REPORT_S)
         cluster.unplug("n2")
         sight = await cluster.after(REPORT_S)
         assert "state controller dropsDeadEndpoints" in sight

@@ -47,6 +47,7 @@ SPARE_POOL = spec("IPAddressPool spare", addresses=["10.7.0.0/30"])
 ON_ETH1 = spec(LAYER2, interfaces=["eth1"])
 ETH1 = link("n1", "eth1", "10.1.0.1/24") | link("n2", "eth1", "10.1.0.2/24")
 
+TWIN = link("n1", "eth1", "10.0.8.1/16", segment="eth0")
 TWINS_S = 5
 """Test frames go out once a second, for a few rounds."""
 
@@ -126,14 +127,20 @@ CHANGES = {
         remembered=FORMER_INTERFACES,
     ),
     "a second interface on the segment": Alone(
-        link("n1", "eth1", "10.0.8.1/16", segment="eth0"),
+        TWIN,
         "event Service web * interfacesInOneSubnet",
         reported_s=TWINS_S,
     ),
     "the Node's address on the second": Alone(
         node_addresses("n1", "10.0.8.1"),
         "answer * by n1 eth1",
-        link("n1", "eth1", "10.0.8.1/16", segment="eth0"),
+        TWIN,
+    ),
+    "a second with the Node's address": Alone(
+        TWIN, "answer * by n1 eth1", node_addresses("n1", "10.0.8.1"), reported_s=TWINS_S
+    ),
+    "a Service on both": Alone(
+        {WEB: None}, "no event * interfacesInOneSubnet", TWIN, reported_s=TWINS_S
     ),
     "the address on an interface": Alone(
         link("n1", "eth0", "10.0.9.1/16", f"{IP}/32"), f"fact n1 kept.address={IP}"
@@ -164,6 +171,12 @@ CHANGES = {
     ),
     "a Service whose connections are kept": Change(
         SPEAKERS, {WEB: None}, f"no rule n2 pass {IP} to 10.0.9.1", KEEPING
+    ),
+    "the address to which they are passed": Change(
+        SPEAKERS,
+        link("n1", "eth0", "10.0.8.1/16", "10.0.9.1/16"),
+        "rule n2 pass * to 10.0.8.1",
+        KEEPING | NO_PROBES,
     ),
     "a proxy that keeps none": Change(
         SPEAKERS, link("n2", "kube-ipvs0", is_noarp=True), "no rule n2 pass", KEEPING

@@ -33,7 +33,6 @@ from tests.programs.objects import (
     node,
     pod_ip,
     pods,
-    service,
     spec,
 )
 from tests.programs.sights import announcements
@@ -162,7 +161,7 @@ async def test_an_address_returns_to_a_new_node_when_that_can_serve(part, notice
 @in_virtual_time
 async def test_probes_follow_a_services_port():
     async with running(SPEAKERS) as cluster:
-        cluster.change(service("web", port=443))
+        cluster.change(spec(WEB, ports=[{"port": 443, "protocol": "TCP"}]))
         await asyncio.sleep(FAULT_S)
         assert cluster["n2"].calls[f"probe {IP}:443"]
 
@@ -238,6 +237,9 @@ async def test_packets_are_passed_to_the_former_node_while_it_has_connections(en
     async with running(SPEAKERS, KEEPING, flags("speaker", keep_connections_s=limit_s)) as cluster:
         cluster["n1"].connections[IP] = 3
         cluster.change(MAINTENANCE)
+        sight = await cluster.after(AT_ONCE_S)
+        assert f"rule n1 pass {IP} to 10.0.9.2" in sight
+        assert "state n2 drained=False" in sight
         sight = await cluster.after(12)
         assert f"rule n2 pass {IP} to 10.0.9.1" in sight
         assert "gauge n1 ferrolb_connections_carried*3" in sight
@@ -259,7 +261,7 @@ async def test_an_unready_node_whose_proxy_fails_for_thirty_seconds_loses_its_ad
         cluster.change(condition("n1", "Ready", "False"))
         assert (await cluster.after(30)).owners == ["n1"]
         assert (await cluster.after(FAULT_S)).owners == ["n2"]
-        *_, before, last = cluster["n1"].calls["has_healthy_proxy"]
+        *_, before, last = sorted(set(cluster["n1"].calls["has_healthy_proxy"]))
         assert last - before < 2, "a broken proxy is asked about each second"
 
 

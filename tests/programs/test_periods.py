@@ -9,6 +9,7 @@ from tests.programs.cluster import (
     CONTROLLER,
     ONE_SPEAKER,
     REPORT_S,
+    SPEAKERS,
     WARNING_S,
     in_virtual_time,
     running,
@@ -40,7 +41,7 @@ def times_of(request, host):
 
 @in_virtual_time
 async def test_programs_at_rest_keep_their_periods_and_write_only_the_lease():
-    async with running(ALL, for_s=2 * WARNING_S) as cluster:
+    async with running(ALL, for_s=WARNING_S) as cluster:
         cluster.server.writes.clear()
         await asyncio.sleep(WARNING_S)
         assert set(cluster.server.writes) == {"leases"}
@@ -70,9 +71,25 @@ async def test_the_rare_tasks_of_a_speaker():
 async def test_a_controller_repeats_refused_requests_once_a_minute():
     async with running(CONTROLLER, for_s=0) as cluster:
         cluster["c1"].api.forbidden = refused = {"list pods", "create secrets"}
-        await asyncio.sleep(200)
+        await asyncio.sleep(300)
         for request in refused:
             assert period_s(times_of(request, cluster["c1"])) == 60
+
+
+@in_virtual_time
+async def test_a_refused_lease_is_asked_for_once_a_minute():
+    async with running(CONTROLLER, for_s=0) as cluster:
+        cluster["c1"].api.forbidden = {"leases"}
+        await asyncio.sleep(300)
+        assert period_s(times_of("get leases", cluster["c1"])) == 60
+
+
+@in_virtual_time
+async def test_a_starting_speaker_asks_an_unhealthy_proxy_four_times_a_second():
+    async with running(SPEAKERS, for_s=0) as cluster:
+        cluster["n1"].has_healthy_proxy = False
+        await asyncio.sleep(2 * REPORT_S)
+        assert period_s(cluster["n1"].calls["has_healthy_proxy"]) == 0.25
 
 
 @in_virtual_time

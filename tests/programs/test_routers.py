@@ -228,3 +228,12 @@ async def test_frr_k8s_gets_changes_once_a_second_and_a_refusal_is_reported():
         cluster["n1"].api.forbidden = {"patch frrconfigurations", "update frrconfigurations"}
         cluster.change(pods())
         assert "state n1 bgpServed=False *cannot be written" in await cluster.after(REPORT_S)
+
+
+@in_virtual_time
+async def test_a_deleted_peer_keeps_its_session_for_two_seconds_while_another_may_replace_it():
+    other = spec("BGPPeer s", myASN=64500, peerASN=ASN, peerAddress="10.0.7.7")
+    async with running(ONE_SPEAKER, BGP, other) as cluster:
+        cluster.change({PEER: None})
+        assert "session n1" in await cluster.after(2 - AT_ONCE_S)
+        assert "session n1" not in await cluster.after(1)

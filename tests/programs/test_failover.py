@@ -140,8 +140,7 @@ async def test_a_stopping_speaker_answers_until_its_successor_does(mode):
             if "n2" in sight.owners:
                 break
         assert (await cluster.after(0.01)).owners == ["n2"]
-        await asyncio.sleep(0.5)  # for the gossip's goodbye
-        assert ended.done()
+        await ended
 
 
 @in_virtual_time

@@ -6,6 +6,7 @@ from functools import wraps
 from ipaddress import ip_address
 from pathlib import Path
 
+import pytest
 from tests.fakes.memory_api import merge
 from tests.fakes.memory_clients import Server
 from tests.fakes.memory_hosts import GATEWAY, HOST, Network
@@ -40,6 +41,7 @@ _NO_FILE = Path("/nonexistent")
 
 
 def in_virtual_time(test):
+    @pytest.mark.usefixtures("memory_hosts")
     @wraps(test)
     def run(**arguments):
         with asyncio.Runner(loop_factory=RoutedLoop) as runner:

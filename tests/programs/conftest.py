@@ -7,8 +7,8 @@ from tests.programs.sights import Sight
 pytest.register_assert_rewrite("tests.programs.convergence")
 
 
-@pytest.fixture(autouse=True)
-def _in_memory(monkeypatch, only_errors_logged, caplog):
+@pytest.fixture
+def memory_hosts(monkeypatch, only_errors_logged, caplog):
     """Give the programs hosts in memory, and fail if one has survived an exception."""
     replace_platform(monkeypatch)
     gc.disable()  # one collection afterwards is cheaper than many in between

@@ -42,6 +42,8 @@ from ferrolb.speaker.options import CheckMode
 
 FAULT_S = 12
 """Signs are read every 2 s, probes take turns, and a fault must be seen several times."""
+GIVEN_UP_S = 2 + 10 + 1
+"""Until the gossip suspects a node, the silence that it is granted, and the last probe."""
 HEALTH_CHECK_PORT = 30000
 
 
@@ -248,7 +250,7 @@ async def test_packets_are_passed_to_the_former_node_while_it_has_connections(en
             cluster["n1"].connections.clear()
         elif end == "death":
             cluster.unplug("n1")
-        sight = await cluster.after(REPORT_S if end == "closed" else FAULT_S)
+        sight = await cluster.after(REPORT_S if end == "closed" else GIVEN_UP_S)
         assert "rule n2 pass" not in sight
         assert ("state n1 drained=True" in sight) == (end != "death")
 

@@ -7,7 +7,7 @@ from tests.support.scenario import running_scenario
 
 @pytest.fixture(autouse=True)
 def _in_memory(only_errors_logged):
-    """Replaces the parent folder's fixture, because a scenario brings its own hosts."""
+    """Fail if a program has survived an exception. A scenario brings its own hosts."""
     gc.disable()  # one collection afterwards is cheaper than many in between
     yield
     gc.enable()

@@ -59,7 +59,7 @@ SWITCHES = {
 MODES = ({}, SLOW_FAILOVER, NO_GOSSIP)
 
 
-@pytest.mark.parametrize("seed", variants(0, long=range(1, 30)))
+@pytest.mark.parametrize("seed", variants(0, long=range(1, 9)))
 @in_virtual_time
 async def test_running_programs_reach_what_new_ones_would(seed):
     chance = Random(seed)

@@ -66,6 +66,8 @@ class Fitness:
 
     Empty unless all speakers support the L2Advertisement annotations that control placement.
     """
+    unproven: frozenset[NodeName] = frozenset()
+    """Nodes that have just started, and leave BGP routes to fit nodes until probes pass."""
 
     def with_faults(
         self,

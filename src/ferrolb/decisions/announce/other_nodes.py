@@ -155,7 +155,9 @@ class OtherNodes:
         return self.endpoints.arriving if Rules.SERVING in self.view.rules else frozenset()
 
     def _hindrance(self, name: NodeName, outlet: Outlet) -> Hindrance:
-        return max(self.view.hindrance_of(name), self._fault_of(name, outlet))
+        # The lowest rank: older speakers take an unproven node for fit, and may give way to it.
+        least = Hindrance.RECOVERING if name in self.view.fitness.unproven else Hindrance.NONE
+        return max(least, self.view.hindrance_of(name), self._fault_of(name, outlet))
 
     def _fault_of(self, name: NodeName, outlet: Outlet) -> Hindrance:
         if name not in self.view.fitness.faults:

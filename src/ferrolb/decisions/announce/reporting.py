@@ -5,6 +5,10 @@ until its Node is ready, its service proxy is healthy, and it can reach other no
 then the layer-2 election prefers other nodes, and announcing BGP routes is left to them. If
 one of them fails later, the forwarding check (`decisions.forwarding`) says whether that counts.
 
+Cilium passes these checks before it forwards. So a node that had to wait is *unproven* until probes
+pass. A speaker that did not wait has probably just been restarted: it must advertise at once, or
+the routers would drop the routes that they have kept for it.
+
 A speaker stores nothing on its node. So a restart makes it forget which addresses an interface
 served before it lost its carrier, and that the node runs no service proxy. The other speakers keep
 gossiping both facts until it is back and has finished starting.
@@ -68,6 +72,9 @@ class Reporter:
         self._pods = Pods.ROUTED
         self._without_proxy: dict[NodeName, None] = {}
         self._node_ready_at: float | None = None
+        self._has_waited = False
+        self.awaits_probes = False
+        """Whether the forwarding check has yet to end this node's probation."""
         self.awaited: Awaited | None = Awaited.NODE
         """What the speaker is waiting for; None once it has started."""
         self.given_up: frozenset[Awaited] = frozenset()
@@ -126,6 +133,7 @@ class Reporter:
             self.given_up = self.given_up.intersection(missing)
             return
         if not is_node_ready:
+            self._has_waited = True
             self.awaited = Awaited.NODE
             self._node_ready_at = None
             return
@@ -135,6 +143,7 @@ class Reporter:
         if proxy is Proxy.ABSENT and self._had_no_proxy():
             awaited = [part for part in awaited if part is not Awaited.PROXY]
         self.awaited = awaited[0] if awaited else None
+        self._has_waited |= bool(awaited)
         self.given_up = frozenset(() if awaited else missing)
 
     def _missing_prerequisites(self) -> list[Awaited]:
@@ -172,8 +181,10 @@ class Reporter:
             for fault in report.findings.faults
             for name in fault.segments
         )
+        is_starting = self.awaited is not None or pools is None
         return Report(
-            is_starting=self.awaited is not None or pools is None,
+            is_starting=is_starting,
+            is_unproven=self._has_waited and self.awaits_probes and not is_starting,
             has_proxy=self._proxy is not Proxy.ABSENT,
             forgoes_proxy=self._proxy is Proxy.ABSENT and Awaited.PROXY in self.given_up,
             without_proxy=frozenset(map(node_id, self._without_proxy)),

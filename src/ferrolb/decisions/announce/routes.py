@@ -172,6 +172,7 @@ def _add_held_routes(
 def is_giving_way(service: Service, endpoints: Endpoints, view: View, *, node: NodeName) -> bool:
     """Return whether `node` would leave the Service's routes to healthier nodes, if any."""
     is_doubtful = node in view.fitness.faults or node in endpoints.arriving
+    is_doubtful |= node in view.fitness.unproven
     is_hindered = view.hindrance_of(node) is not Hindrance.NONE
     return is_doubtful or is_hindered or _is_terminating(service, endpoints, node)
 
@@ -197,6 +198,9 @@ def _give_way(
     hindrance = others.view.hindrance_of(others.node, is_announcing=is_announcing)
     if hindrance and any(map(others.can_take_over, outlets)):
         return Withhold(reason=_HINDERED[hindrance])
+    awaits_probes = others.node in others.view.fitness.unproven and not is_announcing
+    if awaits_probes and any(map(others.can_take_over, outlets)):
+        return Withhold(reason=WithholdReason.NODE_STARTING)
     kept = {
         (outlet.peer.name, outlet.version)
         for outlet in outlets

@@ -4,6 +4,7 @@
 |---|---|
 | `+report` | this speaker knows the words below, and elects by them |
 | `+starting` | its Node, service proxy or Pod network has not been ready since its start |
+| `+unproven` | it had to wait for one of those, and its new BGP routes now wait for its probation |
 | `+proxy` | a service proxy has its health port open on the node |
 | `+noproxy` | it has waited in vain for that port |
 | `~NODE` | the absent speaker of another node had said `+noproxy` |
@@ -27,7 +28,7 @@
 from __future__ import annotations
 
 import zlib
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from ipaddress import ip_network
 from typing import TYPE_CHECKING, Final
@@ -59,6 +60,7 @@ class Report:
     """What one speaker's gossip metadata says about its node's ability to serve."""
 
     is_starting: bool = False
+    is_unproven: bool = False
     has_proxy: bool = False
     failed: tuple[FailedInterface, ...] = ()
     segments: frozenset[str] = frozenset()
@@ -98,7 +100,7 @@ def with_report(metadata: bytes, report: Report, *, sessions: Iterable[str] = ()
     flags |= {"pods": report.has_pod_routes, "noproxy": report.forgoes_proxy}
     flags |= {"serve": report.knows_serving, "keep": report.keeps_connections}
     flags |= {"lanes": report.knows_lanes, "cordon": report.cordon_is_maintenance}
-    flags |= {"judge": report.judges_probation}
+    flags |= {"judge": report.judges_probation, "unproven": report.is_unproven}
     metadata = with_words(metadata, b"#", [str(report.protocol)] if report.protocol else [])
     if report.failover_s is not None:
         metadata = with_words(metadata, b"/", [f"{report.failover_s * 1000:.0f}"])
@@ -119,6 +121,7 @@ def read_report(metadata: bytes) -> Report | None:
     others = (word.partition(":") for word in words(metadata, b"?"))
     return Report(
         is_starting="starting" in flags,
+        is_unproven="unproven" in flags,
         has_proxy="proxy" in flags,
         failed=tuple(filter(None, map(read_failure, sorted(words(metadata, b"!"))))),
         segments=words(metadata, b"@"),
@@ -181,7 +184,8 @@ def fitness_of(by_node: Mapping[NodeName, bytes]) -> Fitness:
     if Rules.SERVING not in common_rules(by_node.values()):
         return fitness
     faults = {name: report.findings.faults for name, report in reports.items()}
-    return fitness.with_faults(faults, segments)
+    unproven = frozenset(name for name, report in reports.items() if report.is_unproven)
+    return replace(fitness.with_faults(faults, segments), unproven=unproven)
 
 
 def failure_text(failed: FailedInterface) -> str:

@@ -4,8 +4,8 @@ A rebooted node can pass all its own checks before it forwards traffic, as with 
 gossips that it is *on probation*. Each of its probers then *objects* while a Service that counts
 fails through it and passes through a control, and otherwise *approves*.
 
-The node only puts off its own requests for a failback. The election stays the same, so other
-speakers need not know this rule.
+The node only puts off its own requests for a failback, and its new BGP routes. The election stays
+the same, so other speakers need not know this rule.
 """
 
 from __future__ import annotations

@@ -287,6 +287,8 @@ class Routing:
         """Return why a node has no routes although the configuration gives it some."""
         decisions = self._decisions
         match reason:
+            case WithholdReason.NODE_STARTING if node in decisions.view.fitness.unproven:
+                found = of_nodes.PROBES_STARTING(node=node)
             case WithholdReason.NODE_STARTING:
                 found = starting(decisions, node) or of_nodes.STARTING(node=node)
             case WithholdReason.NODE_NOT_SERVING if fault := self._not_serving_finding(node):

@@ -94,6 +94,7 @@ class Forwarding:
         self._is_warning_delayed = False
         self._probation = self._check.probation
         self._machine.set_failback_obstacle(self._probation.failback_obstacle)
+        fitness.set_probation(self._probation)
         self.relayed: list[tuple[NodeName, Fault]] = []
         """The faults of other nodes that this speaker writes to the API server."""
         failover.report_replies(lambda name, ip: self._unanswered.discard(HostQuery(name, ip)))
@@ -236,13 +237,15 @@ class Forwarding:
             self._warn()
 
     def _follow_probation(self) -> None:
-        """Tell the failover machine and the log whether addresses may return to this node."""
+        """Tell the failover machine, the gossip and the log whether addresses may return."""
         before = self._probation
         stage = self._check.probation
         if stage is before:
             return
         self._probation = stage
         self._machine.set_failback_obstacle(stage.failback_obstacle)
+        self._fitness.set_probation(stage)
+        self._fitness.publish()
         self._failover.act_soon()
         if stage.is_running:
             get_logger().info("failbacks to this node wait", reason=stage.failback_obstacle)

@@ -33,6 +33,7 @@ from ferrolb.speaker.options import CheckMode
 
 if TYPE_CHECKING:
     from ferrolb.decisions.announce import View
+    from ferrolb.decisions.forwarding import ProbationStage
     from ferrolb.model import FailedInterface
     from ferrolb.platform.kube import NodeObject
     from ferrolb.speaker.interfaces.component import Interfaces
@@ -113,6 +114,10 @@ class FitnessReporter:
         """Gossip what the forwarding check has found."""
         self._findings = findings
         self.publish()
+
+    def set_probation(self, stage: ProbationStage) -> None:
+        """Note whether new BGP routes must wait for probes; `publish` gossips it."""
+        self._reporter.awaits_probes = bool(stage.failback_obstacle)
 
     def publish(self) -> None:
         """Gossip this node's readiness and failed interfaces, if they have changed."""

@@ -155,6 +155,7 @@ class GossipMetadata:
         self.report = report
         moves = (before.is_starting, before.failed) != (report.is_starting, report.failed)
         moves |= before.findings != report.findings
+        moves |= before.is_unproven != report.is_unproven
         self._describe(is_urgent=moves or before.has_api != report.has_api)
 
     @property

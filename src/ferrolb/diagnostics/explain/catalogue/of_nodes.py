@@ -106,6 +106,10 @@ PODS_STARTING = STARTING.variant(
     "the speaker on {node} has started, and cannot reach the Pods of other nodes yet",
     "if this lasts, check the CNI plugin of {node}",
 )
+PROBES_STARTING = STARTING.variant(
+    "the speaker on {node} has started, and probes through its node have not passed yet",
+    *PODS_STARTING.do,
+)
 
 NOT_SERVING = Entry(
     "nodeNotServing",

@@ -137,6 +137,7 @@ class _Speaker:
             shared,
             interfaces_changed=self._on_interfaces,
             claimed=self._on_claimed,
+            pod_links_changed=self._on_pod_links,
         )
         self._speakers = speakers = OtherSpeakers(
             shared,
@@ -501,7 +502,8 @@ class _Speaker:
                 self._shared.passes.add(service_key(key))
         elif nodes is None or self._speakers.is_any_at(nodes):
             self._wake()
-        # last, since it may put a newer view in force
+        # last, since they may put a newer view in force
+        self._interfaces.set_named(self._layer2.services.named_interfaces())
         self._publish_lost()
 
     # News from the speakers
@@ -537,6 +539,9 @@ class _Speaker:
         self._bgp.interfaces_changed()
         self._replies.on_interfaces()
         self._touch_connections()
+
+    def _on_pod_links(self) -> None:
+        self._bgp.interfaces_changed()  # a BGPPeer may name one
 
     def _on_claimed(self, claim: Claimed) -> bool:
         """Handle another host's ARP or NDP announcement of an address that this node announces.

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv6Address, ip_interface, ip_network
 from types import MappingProxyType
@@ -55,6 +56,19 @@ _NOT_PREFERRED: Final = {
 _ON_SAME_SEGMENT: Final = frozenset({"macvlan", "macvtap", "ipvlan", "ipvtap"})
 """Kinds of interfaces that are on the segment of the one below them, which a VLAN is not."""
 
+_POD_KINDS: Final = frozenset({"veth", "netkit"})
+
+_POD_NAME: Final = re.compile(
+    r"""
+    .*[0-9a-f]{11}(_[ch])?  # Calico, Cilium, OVN-Kubernetes, Kube-OVN, and the clouds' plugins
+    | veth[0-9a-f]{7,8}     # the reference plugins, and Docker
+    | .+-[0-9a-f]{6}        # Antrea
+    | tmp[0-9a-f]{5}        # Cilium, until it has moved this end into the Pod
+    """,
+    re.VERBOSE,
+)
+"""Network plugins name a Pod's link by a hash."""
+
 MAX_MACS: Final = 256
 """The most MAC addresses that a speaker tells the others about its node.
 
@@ -96,6 +110,14 @@ class KernelInterface:
     """Namespace id and index of the interface below this one on the same segment; None if there is
     none."""
 
+    @property
+    def leads_to_pod(self) -> bool:
+        """Whether a network plugin has made this link for one Pod.
+
+        Its kind alone does not tell: the NICs of a node that is itself a container are veths too.
+        """
+        return self.kind in _POD_KINDS and not self.subnets and bool(_POD_NAME.fullmatch(self.name))
+
     def preferred(self) -> list[IPv4Interface | IPv6Interface]:
         """Return the addresses that are not deprecated, temporary or tentative, oldest first."""
         return [
@@ -116,9 +138,11 @@ class InterfaceTable:
         # how many interfaces had gone when each of them appeared, and how many have by now
         self._incarnations = dict(incarnations)
         self._deaths = deaths
+        self._built: dict[int, KernelInterface] = {}
 
     def apply(self, message: LinkMessage | AddressMessage) -> None:
         """Update the table with one link or address message."""
+        self._built.pop(message.index, None)
         if isinstance(message, AddressMessage):
             self._apply_address(message)
         elif message.is_gone:
@@ -136,10 +160,10 @@ class InterfaceTable:
         return InterfaceTable(known, self._deaths)
 
     def interfaces(self) -> Mapping[int, KernelInterface]:
-        """Return the interfaces by index."""
-        return {
-            index: self._interface(message) for index, message in sorted(self._interfaces.items())
-        }
+        """Return the interfaces by index. Only those that have changed are built again."""
+        for index in self._interfaces.keys() - self._built.keys():
+            self._built[index] = self._interface(self._interfaces[index])
+        return dict(sorted(self._built.items()))
 
     def _apply_address(self, message: AddressMessage) -> None:
         if message.is_gone:

@@ -55,12 +55,14 @@ class InterfaceChoice:
 
         That is so while the first test of whether the two share a segment is pending.
         """
+        own = responder.interface.index
+        others = filter(None, map(self._responders.get, self._twins.candidates(own)))
         return any(
-            self._twins.awaits_first_probe(responder.interface.index, index, now=now)
+            self._twins.awaits_first_probe(own, other.interface.index, now=now)
             and self._rank(other, ip) > self._rank(responder, ip)
             and (ip.packed in other.requested or ip.packed not in responder.requested)
-            for index, other in self._responders.items()
-            if other is not responder and ip.packed in other.addresses
+            for other in others
+            if ip.packed in other.addresses
         )
 
     def allowed_on(self, pair: Twins) -> Iterator[IPAddress]:

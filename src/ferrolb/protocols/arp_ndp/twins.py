@@ -115,6 +115,12 @@ class TwinWatch:
         self._asked_at = {index: at for index, at in self._asked_at.items() if index in known}
         self._regroup()
 
+    def candidates(self, index: int) -> list[int]:
+        """Return the interfaces that may be tested for a shared segment with this one."""
+        if self.places.get(index, inf) >= MAX_COMPARED:
+            return []
+        return [other for other in islice(self.places, MAX_COMPARED) if other != index]
+
     def awaits_first_probe(self, first: int, second: int, *, now: float) -> bool:
         """Return whether two interfaces still await their first test for a shared segment."""
         judged_at = self._judged_at.get(frozenset((first, second)), inf)

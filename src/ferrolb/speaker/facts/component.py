@@ -186,9 +186,9 @@ class Facts:
 
     def _interface_settings(self) -> InterfaceSettings:
         now = self._shared.now()
-        if self._interfaces.by_index is not self._read_for or now - self._read_at >= SETTINGS_S:
+        if self._interfaces.of_node is not self._read_for or now - self._read_at >= SETTINGS_S:
             self._settings = read_interface_settings(self._interfaces, self._named_interfaces())
-            self._read_for, self._read_at = self._interfaces.by_index, now
+            self._read_for, self._read_at = self._interfaces.of_node, now
         return self._settings
 
     def _named_interfaces(self) -> set[str]:

@@ -267,7 +267,7 @@ class Layer2:
         interfaces = self._interfaces
         self.twins.rank()
         self.fitness.publish()
-        self._leftovers.set_interfaces(interfaces.by_index, interfaces.usable)
+        self._leftovers.set_interfaces(interfaces.of_node, interfaces.usable)
         reach = interfaces.announcer.reach
         usable = (each.name for each in interfaces.usable.values() if not reach.has_no_socket(each))
         return self.services.set_interfaces(

@@ -109,11 +109,12 @@ class ServiceAnnouncer:
         usable: frozenset[str],
         closed: tuple[ClosedSocket, ...] = (),
     ) -> bool:
-        """Record the node's interface `names` and `closed` sockets; return if they have changed.
+        """Record the node's interface `names` and `closed` sockets; return if decisions may change.
 
         `usable` are the interfaces that can send frames now.
         """
-        has_changed = names != self._interface_names or closed != self._closed_sockets
+        came_or_went = frozenset(names).symmetric_difference(self._interface_names)
+        has_changed = bool(came_or_went & self.named_interfaces()) or closed != self._closed_sockets
         self._closed_sockets = closed
         self._interface_names = names
         self._usable_interfaces = usable
@@ -127,6 +128,11 @@ class ServiceAnnouncer:
     def unannounced_reasons(self) -> list[UnannouncedReason]:
         """Return `ADDRESS_CLAIMED` for each Service unannounced because another host has its IP."""
         return [UnannouncedReason.ADDRESS_CLAIMED] * len({*map(service_key, self._occupied)})
+
+    def named_interfaces(self) -> frozenset[str]:
+        """Return the interfaces that advertisements name, including those just replaced."""
+        views = () if self.view is None else (self.view, *self.view.former_views())
+        return frozenset(name for view in views for name in view.named_interfaces())
 
     def lost_interfaces(self) -> frozenset[str]:
         """Return the interfaces that advertisements name and that cannot be used here."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from enum import IntEnum
 from typing import TYPE_CHECKING, TypeAlias
 
 from ferrolb.platform.kube import QueueDriver
@@ -12,6 +13,12 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import QueueObserver, RequeueAfter
 
 _Key: TypeAlias = tuple[str, str]
+
+
+class _Rank(IntEnum):
+    TAKEOVER = 0
+    URGENT = 1
+    ORDINARY = 2
 
 
 class Passes(QueueDriver[_Key]):
@@ -31,12 +38,18 @@ class Passes(QueueDriver[_Key]):
     ) -> None:
         super().__init__("services", self._pass, observer=observer, rank=self._rank)
         self._reconcile = reconcile
-        self._urgent: set[_Key] = set()
+        self._ranks: dict[_Key, _Rank] = {}
+
+    def add_takeovers(self, keys: Iterable[_Key]) -> None:
+        """Queue Services that this node is about to take over, before all others."""
+        for key in keys:
+            self._ranks[key] = _Rank.TAKEOVER
+            self.add(key)
 
     def add_first(self, keys: Iterable[_Key]) -> None:
-        """Queue these Services to be decided before all others."""
+        """Queue these Services to be decided before all others, except takeovers."""
         for key in keys:
-            self._urgent.add(key)
+            self._ranks.setdefault(key, _Rank.URGENT)
             self.add(key)
 
     def advance(self, keys: Iterable[_Key]) -> None:
@@ -44,8 +57,8 @@ class Passes(QueueDriver[_Key]):
         self.add_first(filter(self.is_ready, keys))
 
     def _rank(self, key: _Key) -> int:
-        return key not in self._urgent
+        return self._ranks.get(key, _Rank.ORDINARY)
 
     async def _pass(self, key: _Key) -> RequeueAfter | None:
-        self._urgent.discard(key)
+        self._ranks.pop(key, None)
         return await self._reconcile(key)

@@ -1,4 +1,4 @@
-"""Holds back statuses and events while many addresses start or move, so that frames go first."""
+"""Holds back reports during a takeover, or while many addresses move, so that frames go first."""
 
 from __future__ import annotations
 
@@ -16,6 +16,9 @@ QUIET_S: Final = 1.0
 MAX_HOLD_S: Final = 4.0
 """A longer burst holds nothing back any more."""
 
+MAX_TAKEOVER_S: Final = 20.0
+"""Nor does a longer takeover. With enough CPU, one takes a fraction of a second."""
+
 
 class WriteGate:
     """Writers wait for `is_open`. Each write also costs the other speakers, which watch it."""
@@ -26,6 +29,14 @@ class WriteGate:
         self._timer = Timer(self.is_open.set)
         self._changes = deque([-inf] * MANY, maxlen=MANY)
         self._began = self._ends = -inf
+        self._takeover_until = -inf
+
+    def set_takeover(self, *, is_under_way: bool, now: float) -> None:
+        """Note whether this node is about to announce addresses of a failed one."""
+        was_under_way = self._takeover_until > -inf
+        if is_under_way != was_under_way:
+            self._takeover_until = now + MAX_TAKEOVER_S if is_under_way else -inf
+            self._update(now)
 
     def on_change(self, *, now: float) -> None:
         """Note that this node has begun or stopped announcing a Service."""
@@ -34,6 +45,12 @@ class WriteGate:
             return
         if now >= self._ends:
             self._began = now
-            self.is_open.clear()
         self._ends = now + QUIET_S
-        self._timer.set(min(self._ends, self._began + MAX_HOLD_S))
+        self._update(now)
+
+    def _update(self, now: float) -> None:
+        burst_until = min(self._ends, self._began + MAX_HOLD_S)
+        opens_at = max(burst_until, self._takeover_until)
+        if opens_at > now:
+            self.is_open.clear()
+        self._timer.set(max(opens_at, now))

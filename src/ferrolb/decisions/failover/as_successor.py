@@ -17,6 +17,7 @@ from ferrolb.decisions.failover.dependencies import (
     FailbackObstacle,
     SpeakerPing,
 )
+from ferrolb.decisions.failover.evaluation import Progress
 from ferrolb.decisions.failover.evidence import Presence
 from ferrolb.decisions.failover.owner_macs import locate, shared_segments, stand_in_for, veto_probes
 from ferrolb.decisions.failover.plan import Urgency
@@ -258,6 +259,7 @@ def _follow_failing_owner(
     is_next = await_turn(ctx, ev, line) if takes_turns else first == ctx.node
     if not (is_next and await_start(ctx, ev)):
         return _Step(Standby())
+    ev.progress = Progress.NEXT
 
     # The owner's consent would pass over the veto of a node that has announced already.
     may_ask = not can_keep and verdict.is_member and ev.announcement.contradiction is None
@@ -321,11 +323,14 @@ def _take_over(
             vetoes=veto_probes(ctx, ev, verdict, segments),
         )
     # Judge the owner again: after a witness has answered, its missed echoes are counted anew.
-    if is_grace_over or _watch(ctx, ev, verdict, segments).health is Health.SILENT:
+    is_due = is_grace_over or _watch(ctx, ev, verdict, segments).health is Health.SILENT
+    if is_due:
         if finding is Finding.FREE:
             return Owning(verdict.reason)
         if finding is Finding.FREE_WITHOUT_WITNESS and not has_failed(ctx, ev, rule):
             return Provisional(owner)
+    if finding in (Finding.CHECKING, Finding.FREE):
+        ev.progress = Progress.AWAITS_VETO if is_due else Progress.AWAITS_SILENCE
     reason = f"{verdict.reason}, but {finding.value}"
     return TakingOver(owner, reason, tuple(interface.name for interface in interfaces))
 

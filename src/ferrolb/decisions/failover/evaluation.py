@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from math import inf
 from typing import TYPE_CHECKING
 
@@ -14,6 +15,17 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.dependencies import Dependency
     from ferrolb.decisions.failover.groups import AddressGroup
     from ferrolb.model import Endpoints, IPAddress, Service
+
+
+class Progress(Enum):
+    """How far this node has come as the successor of an owner that is absent or in doubt."""
+
+    NEXT = auto()
+    """The owner has not failed yet, or the checks hold this node back."""
+    AWAITS_SILENCE = auto()
+    """A witness has answered, and the owner is about to count as dead."""
+    AWAITS_VETO = auto()
+    """The owner has failed, and only a reply to the probes could stop the takeover."""
 
 
 @dataclass(slots=True)
@@ -34,6 +46,8 @@ class Evaluation:
     foreign_hosts: dict[IPAddress, ForeignHost] = field(default_factory=dict)
     searches: dict[tuple[str, IPAddress], HostSearch] = field(default_factory=dict)
     vacant_since: float = inf
+    progress: Progress | None = None
+    """None unless this node is the address's successor."""
 
     def note_vacancy(self) -> float:
         """Note that the address needs another node, and return when that need began."""

@@ -386,13 +386,12 @@ class Ownership:
         self._inbox.on_deadline(now=now)
         owners = self.nodes.share_results(now)
         owners.update(self._speakers.take_overdue(now=now))
-        changed: tuple[Dependency, ...] = (
-            *watch.changed,
-            *prober.changed,
-            *map(Owner, sorted(owners)),
-        )
-        for dependency in changed:
-            self._pending.decide_again(self._dependencies.users(dependency))
+        for pinged in watch.changed:
+            self._pending.decide_again(self._dependencies.users(pinged))
+        for probed in prober.changed:
+            self._pending.decide_again(self.services.affected_by_probe(probed))
+        for owner in sorted(owners):
+            self._pending.decide_again(self._dependencies.users(Owner(owner)))
         watch.changed = []
         prober.changed = []
         for ip in self._plan.take_changes(now=now):

@@ -40,6 +40,7 @@ from ferrolb.decisions.failover.states import (
     consent_of,
     describe,
 )
+from ferrolb.decisions.failover.successions import Successions
 from ferrolb.protocols.records import (
     Record,
     Withdrawn,
@@ -78,6 +79,7 @@ class Services:
 
         This node does not announce such an address.
         """
+        self.successions: Final = Successions()
         self._unsettled: dict[ServiceKey, Announcement] = {}
         self._steady: dict[ServiceKey, NodeName] = {}  # with their owners; see `losses`
         self._inherited: set[IPAddress] = set()  # what an earlier process announced here
@@ -102,6 +104,7 @@ class Services:
         self.foreign_hosts.pop(key, None)
         self._unsettled.pop(key, None)
         self._steady.pop(key, None)
+        self.successions.discard(key)
         addresses: tuple[IPAddress, ...] = ()
         if service is not None and unfit_reason(service, view) is None:
             addresses = addresses_of(service)
@@ -212,6 +215,17 @@ class Services:
         }
         return [key for key in self._groups.announcements if self._steady.get(key) not in working]
 
+    def affected_by_probe(self, target: ProbeTarget) -> list[ServiceKey]:
+        """Return the Services to decide again because a probe has a new result.
+
+        That an owner has never vetoed matters only once it counts as dead.
+        """
+        users = self._dependencies.users(target)
+        is_veto = isinstance(target.about, bytes)
+        if is_veto and self._ctx.prober[target].answered_at is None:
+            return [key for key in users if not self.successions.awaits_silence(key)]
+        return users
+
     def check_held(self, ip: IPAddress, *, now: float) -> None:
         """Probe once by ARP or NDP whether another host also has an address announced here."""
         for announcement in self._groups.having(ip):
@@ -262,6 +276,8 @@ class Services:
             self.foreign_hosts[key] = ev.foreign_hosts
         if not isinstance(announcement.state, _SETTLED):
             self._unsettled[key] = announcement
+        if ev.progress is not None and answering is None:
+            self.successions.add(key, ev.progress)
         if (owner := steady_owner(ev)) is not None:
             self._steady[key] = owner
         has_answered = announcement.answering is not None or announcement.ip in self._inherited

@@ -237,7 +237,10 @@ class Takeovers:
         pinged = list(islice(working, WITNESSES))
         ev.dependencies += inquiry.probes
         ev.dependencies += pinged
-        ev.dependencies += map(EchoTarget, sorted(unsure)[:WITNESSES])
+        also_pinged = [*map(EchoTarget, sorted(unsure)[:WITNESSES])]
+        ev.dependencies += also_pinged
+        for target in (*pinged, *also_pinged):
+            self._watch.hasten(target, now=ev.now)
         checks.interfaces = checks.interfaces.union(names)
         checks.pinged = checks.pinged.union(pinged)
 

@@ -23,7 +23,14 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
 
 BEAT_S: Final = 0.1
-"""Seconds between two ICMP echoes to a node that answers. A miss is noticed at the next one."""
+"""Seconds until an ICMP echo counts as missed, and the least between two that are answered."""
+
+BEATS: Final = 6
+SLOWEST_BEAT_S: Final = 0.5
+"""A node that answers steadily gets `BEATS` echoes in its failover time, at most so far apart.
+
+A silence counts from the first missed echo, so a failover may be late by one such pause.
+"""
 
 RETRY_S: Final = 0.006
 MISSES: Final = 30
@@ -79,6 +86,8 @@ class _Watched:
     since: float = inf
     """When the first unanswered echo was sent."""
     misses: int = 0
+    beat_s: float = BEAT_S
+    """The pause after the latest echo, if that is answered."""
     sent_at: float = -inf
     answered_at: float = -inf
     health: Health = Health.ANSWERING
@@ -111,6 +120,11 @@ class _Watched:
         self.misses = 0
         self.reported_at = -inf
 
+    def skip(self, stall_s: float) -> None:
+        """Leave this speaker's own stall out of the silence; what came before it still counts."""
+        self.since += stall_s
+        self.sent_at += stall_s
+
     def end_round(self) -> None:
         """Count the result of the last echo, before the next one is sent."""
         if self.has_echo:
@@ -123,6 +137,10 @@ class _Watched:
             self.filtered = 0
             self.is_proven = True
         self.has_echo = False
+
+
+def _beat_s(failover_s: float) -> float:
+    return min(max(failover_s / BEATS, BEAT_S), SLOWEST_BEAT_S)
 
 
 class EchoMonitor:
@@ -165,6 +183,14 @@ class EchoMonitor:
     def ask_once(self, node: NodeName, *, now: float) -> None:
         """Ask a node at the gossip's port, whether or not it is monitored."""
         self._single.set(node, now)
+
+    def hasten(self, target: EchoTarget, *, now: float) -> None:
+        """End a long pause between two echoes, because a decision waits for the next reply."""
+        watched = self._watched.get(target)
+        if watched is not None and watched.beat_s > BEAT_S:
+            watched.beat_s = BEAT_S
+            if not watched.misses:
+                self._due.set(target, now)
 
     def health(self, target: EchoTarget) -> Health:
         """Return a node's health, judged by its replies to this speaker's ICMP echoes.
@@ -227,6 +253,8 @@ class EchoMonitor:
             return
         if target.address is None and target.node in self._reporters:
             self._contradict_reports(target.node, watched)
+        if is_echo and watched.misses and watched.beat_s > BEAT_S:
+            self._due.set(target, watched.sent_at + watched.beat_s)
         watched.end_silence()
         watched.answered_at = now
         if is_echo:
@@ -250,6 +278,7 @@ class EchoMonitor:
             self._drop_reached(target, [by], now)
             if not was_contradicted:  # else it says nothing about when a silence has begun
                 self._believe(target, now)
+            watched.beat_s = BEAT_S
             if not watched.misses:
                 self._due.set(target, now)
 
@@ -303,12 +332,15 @@ class EchoMonitor:
         while (popped := self._due.pop(now)) is not None:
             target, due = popped
             watched = self._watched[target]
-            if now - due > BEAT_S:
-                watched.since += now - due  # this speaker's own stall is no silence
+            beat_s = _beat_s(self.failover_s_of(target.node))
+            if now - due > beat_s:
+                watched.skip(now - due)
             if watched.reached_by:
                 old = [name for name, until in watched.reached_by.items() if due >= until]
                 self._drop_reached(target, old, now)
             watched.end_round()
+            is_calm = watched.echoes_in_row >= STEADY and not self._is_reported(target)
+            watched.beat_s = beat_s if is_calm else BEAT_S
             tests_gossip_port = watched.filtered > 0 or watched.echoes_in_row == 0
             self._set_health(target, self._judge(target.node, watched))
             self._due.set(target, now + self._pause_s(target.node, watched, now))
@@ -351,17 +383,18 @@ class EchoMonitor:
     def _join_beat(self, now: float) -> None:
         """Send nearly due ICMP echoes early, in one batch: each wake-up costs CPU time."""
         for target, watched in self._watched.items():
-            if not watched.misses and now - watched.sent_at >= BEAT_S / 2:
+            if not watched.misses and now - watched.sent_at >= watched.beat_s / 2:
                 self._due.set(target, now)
 
     def _believe(self, target: EchoTarget, now: float) -> None:
         """Raise a node's missed echoes to `DOUBT_MISSES`, as another speaker reports it silent.
 
-        Nothing changes if the node has answered this speaker within `DOUBT_S`. A reporter that was
-        itself cut off until now shortens the failover time of a silence that begins just then.
+        Nothing changes if the node has answered this speaker too lately to be doubted. A reporter
+        that was cut off until now shortens the failover time of a silence that begins just then.
         """
         watched = self._watched[target]
-        if watched.answered_at < now - DOUBT_S and watched.misses < DOUBT_MISSES:
+        unasked_s = watched.beat_s - BEAT_S
+        if watched.answered_at + unasked_s < now - DOUBT_S and watched.misses < DOUBT_MISSES:
             watched.since = min(watched.since, now - DOUBT_S)
             watched.misses = DOUBT_MISSES
             watched.sent_at = now

@@ -124,6 +124,7 @@ class Facts:
     ) -> None:
         """Sample the node until cancelled; call `changed` to update its ConfigurationState."""
         while True:
+            await self._shared.write_gate.is_open.wait()
             await self._sessions.scan()
             if self._publication.offer(
                 self._sample(connections, forwarding), now=self._shared.now()

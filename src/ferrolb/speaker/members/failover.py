@@ -92,6 +92,7 @@ class Failover:
         """
         self._node = shared.node
         self._passes = shared.passes
+        self._write_gate = shared.write_gate
         self._interfaces = interfaces
         self._gossip_interface = GossipInterface()
         self._members = members
@@ -151,6 +152,8 @@ class Failover:
             self._on.withheld()
         self._stand_in(key, self.machine.services.stand_in(key))
         self._follow_placement(key)
+        is_under_way = self.machine.services.successions.is_under_way
+        self._write_gate.set_takeover(is_under_way=is_under_way, now=now())
         self.act_soon()  # so the records of passes that run together share a datagram
         return decision
 
@@ -293,6 +296,9 @@ class Failover:
         if action.keys is None:
             self._on.wake_all()
         elif action.is_urgent:
+            successions = self.machine.services.successions
+            taken_here = (key for key in action.keys if key in successions)
+            self._passes.add_takeovers(map(service_key, taken_here))
             self._passes.add_first(map(service_key, action.keys))
         else:
             for key in action.keys:

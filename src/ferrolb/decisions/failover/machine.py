@@ -88,6 +88,7 @@ from ferrolb.decisions.failover.pending import Pending
 from ferrolb.decisions.failover.plan import Plan
 from ferrolb.decisions.failover.prober import Prober
 from ferrolb.decisions.failover.services import Services
+from ferrolb.decisions.failover.speaker_pings import SpeakerPings
 from ferrolb.decisions.failover.speakers import Speakers
 from ferrolb.decisions.failover.takeovers import Takeovers
 from ferrolb.decisions.failover.times import MAX_FAILOVER_S, PHYSICAL_FAILOVER_S
@@ -156,6 +157,7 @@ class Ownership:
         )
         self._speakers = Speakers(node, grace_s=grace_s, shortens_hangs=shortens_hangs)
         self._cluster: Cluster = Cluster(node, self._speakers, self._replica.facts, node_at=node_at)
+        self._pings = SpeakerPings(self._replica)
         self._watch = EchoMonitor(self.failover_s_of)
         self._prober = Prober(budget, addresses_of=self._addresses_of, may_repeat=self._may_repeat)
         self._hosts = KnownHosts(self._prober, neighbours=self._cluster.neighbours)
@@ -358,6 +360,7 @@ class Ownership:
         timed = (
             self._replica,
             self._speakers,
+            self._pings,
             self._prober,
             self._plan,
             self._inbox,
@@ -384,6 +387,7 @@ class Ownership:
         replica.on_deadline(now=now)
         self._pending.add(*prober.probes_to_send(now=now))
         self._inbox.on_deadline(now=now)
+        self._pings.on_deadline(now=now)
         owners = self.nodes.share_results(now)
         owners.update(self._speakers.take_overdue(now=now))
         for pinged in watch.changed:
@@ -463,7 +467,7 @@ class Ownership:
                 self._replica.use(node)
                 self._pending.must_review = True
             case SpeakerPing(node):
-                self._replica.catch_up([node], now=self._ctx.now)
+                self._pings.begin(node, now=self._ctx.now)
             case GossipPort(node):
                 self._watch.ask_once(node, now=self._ctx.now)
             case EchoTarget():
@@ -485,8 +489,10 @@ class Ownership:
                     self._replica.release(node, now=self._ctx.now)
                     self._ctx.claims.pop(node, None)
                     self._ctx.strangers.discard(node)
-            case SpeakerPing() | Started() | ApiAnswer() | FailbackObstacle():
-                pass  # nothing to stop: the channel gives up by itself
+            case Started() | ApiAnswer() | FailbackObstacle():
+                pass  # nothing to stop
+            case SpeakerPing(node):
+                self._pings.end(node)
             case GossipPort(node):
                 self._ctx.open_ports.discard(node)
             case EchoTarget():

@@ -173,6 +173,8 @@ class Forwarding:
         if self._view is None or not self._targets.outdated:
             return
         await shared.decided.wait()
+        if self._machine.services.successions.is_under_way:
+            return  # frames go first
         targets = await self._targets.read(self._view)
         self._check.set_targets(targets)
         self.on_members()

@@ -3,11 +3,13 @@
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from dataclasses import dataclass
+from functools import partial
 from typing import Final, NamedTuple
 
 from bench import (
     bfd_speed,
     bgp,
+    busy,
     clients,
     connections,
     controller,
@@ -20,6 +22,7 @@ from bench import (
     speakers,
     takeover,
 )
+from bench.labs import VIRTUAL
 from bench.trial import Product, Trial
 
 
@@ -52,6 +55,9 @@ CASES: Final = {
     "controller": Case(controller.measure),
     "reservations": Case(reservations.measure, by_turns=False),
     "rest": Case(rest.measure, is_repeated=True),
+    "virtual": Case(partial(rest.measure, flags=(VIRTUAL,))),
+    "busy": Case(busy.measure),
+    "starved": Case(busy.measure_starved, by_turns=False),
     "large": Case(large.measure_changes, by_turns=False),
     "clients": Case(clients.measure, is_repeated=True),
     "pods": Case(pods.measure, by_turns=False),

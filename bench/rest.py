@@ -26,9 +26,9 @@ _SETTLE_S: Final = 15.0
 """Until new addresses cause no more announcements, gossip or extra probes."""
 
 
-def measure(trial: Trial) -> None:
+def measure(trial: Trial, flags: tuple[str, ...] = ()) -> None:
     """Record the highest CPU, packet rate and memory of any speaker."""
-    options = LabOptions(name="rest", root=trial.folder)
+    options = LabOptions(name="rest", root=trial.folder, speaker_arguments=flags)
     with lab_of(options, is_metallb=trial.is_metallb) as lab, _kubelets(lab):
         stage = Stage.of(lab)
         _add_services(stage, trial.sizes.rest_services - 1)  # the stage has one

@@ -58,6 +58,28 @@ SECTIONS: Final = {
             _BREACHES,
         ],
     ),
+    "busy": Section(
+        "Busy nodes, `--failover-time=3s`",
+        "busy-and-virtual-nodes",
+        [
+            Row("move_20_100m_s", "100m: a dead node's 20 addresses move", "s"),
+            Row("move_70_100m_s", "100m: 70 move", "s"),
+            Row("move_20_20m_s", "20m: 20 move", "s"),
+            Row("move_70_20m_s", "20m: 70 move", "s"),
+            Row("pod_cpu_ms", "200 Services: CPU for a replaced Pod", "ms"),
+            Row("cpu_share", "200 Services: CPU at rest", "%"),
+        ],
+    ),
+    "starved": Section(
+        "20m for {starved_seconds} s, 200 Services",
+        "busy-and-virtual-nodes",
+        [Row("moved", "addresses moved"), Row("pods", "Pods replaced", is_control=True)],
+    ),
+    "virtual": Section(
+        "At rest, {rest_services} Services, `--failover-time=3s`",
+        "busy-and-virtual-nodes",
+        [Row("cpu_share", "CPU", "%"), Row("packets_per_s", "packets a second")],
+    ),
     "clients": Section(
         "New connections that fail, of 700 in 70 s",
         "new-connections",

@@ -36,6 +36,7 @@ class Sizes:
     """Of a figure, where one lab serves for all repetitions."""
     seconds: int = 30
     """Of a phase whose CPU time is measured."""
+    starved_seconds: int = 600
     server: Server = Server.REAL
     """For the cases that run on either."""
 
@@ -50,6 +51,7 @@ TINY: Final = Sizes(
     faults=1,
     repeats=1,
     seconds=3,
+    starved_seconds=10,
 )
 
 

@@ -50,6 +50,9 @@ KINDS = {
     "loss": (1, (3, 8)),
 }
 
+FAILOVER_TIMES = {(2.0, None): 1, (3.0, None): 3, (0.3, 3.0): 1, (3.0, 0.3): 1, (0.3, None): 4}
+"""The first node's time and that of every second one, with a weight."""
+
 HOST_FIREWALLS = (
     *((action, "echo") for action in ("drop", "reject", "limit", "limit")),
     *((action, "kubelet") for action in ("drop", "reject", "limit")),
@@ -163,10 +166,14 @@ class _Author:
             has_ipv6=self.chance(0.5),
             is_local=self.chance(0.7),
             has_second_card=self.chance(0.1),
-            failover_s=2.0 if self.chance(0.1) else 0.3,
+            **self.failover_times(),
             grace_s=8.0 if self.chance(0.1) else 60.0,
             seed=self.random.randrange(1000),
         )
+
+    def failover_times(self):
+        [(first, other)] = self.random.choices([*FAILOVER_TIMES], FAILOVER_TIMES.values())
+        return {"failover_s": first, "other_failover_s": other}
 
     def node(self, *, but=None):
         names = [name for name in self.names if name != but]

@@ -52,6 +52,8 @@ class Setup:
     cordon_flags: int = 0
     """How many speakers, from the first, have `--cordon-is-maintenance`."""
     failover_s: float = 0.3
+    other_failover_s: float | None = None
+    """The failover time of every second node, if the cluster has two kinds of machines."""
     grace_s: float = 60.0
     seed: int = 0
 

@@ -65,9 +65,10 @@ class Process:
         self.world, self.node, setup = world, node, world.setup
         budget = ArpBudget()
         self.announcer = Announcer(refresh_s=0, budget=budget)
+        is_other_kind = setup.other_failover_s and [*world.nodes].index(node.name) % 2
         self.machine = Ownership(
             node.name,
-            failover_s=setup.failover_s,
+            failover_s=setup.other_failover_s if is_other_kind else setup.failover_s,
             grace_s=setup.grace_s if node.protocol else 0.0,
             budget=budget,
             chance=world.random.random,
@@ -75,6 +76,10 @@ class Process:
             now=world.now,
         )
         self.announcer.set_listener(self.machine)
+        self.told_failover_s = None
+        if setup.other_failover_s:
+            self.told_failover_s = self.machine.failover_s_of(node.name)
+            self._report(is_starting=True)
         self.members, self.unheard_since, self.rejoin_at = {}, {}, {}
         self.failures = {}
         """The failed interfaces that each speaker has last reported in the gossip."""
@@ -198,10 +203,14 @@ class Process:
         if self.is_starting:
             yield max(self.ready_at - self.world.now, 0.0)
             self.is_starting = False
-            self.machine.own_facts.set_metadata(
-                with_report(MARK, Report(protocol=self.node.protocol))
-            )
+            self._report(is_starting=False)
             self.world.after(WAY_S, self.world.gossip)
+
+    def _report(self, *, is_starting):
+        report = Report(
+            protocol=self.node.protocol, is_starting=is_starting, failover_s=self.told_failover_s
+        )
+        self.machine.own_facts.set_metadata(with_report(MARK, report))
 
     def _starting(self):
         return frozenset(name for name, member in self.members.items() if member.is_starting)

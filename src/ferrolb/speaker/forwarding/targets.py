@@ -30,6 +30,7 @@ class Targets:
         self._reach = reach
         self._by_service: dict[ServiceKey, list[Target]] = {}
         self._interfaces: Sequence[NodeInterface] = ()
+        self._by_address: dict[IPAddress, Target] = {}
         self._requested = 0
         self.outdated: set[ServiceKey] = set()
 
@@ -42,14 +43,23 @@ class Targets:
             self.outdated.update(self._by_service)
 
     async def read(self, view: View) -> dict[IPAddress, Target]:
-        """Return all targets. A shared address is probed by one of its Services."""
+        """Return all targets; the same mapping as before if none has changed."""
+        has_changed = False
         keys = self.outdated
         self.outdated = set()
         async for key in in_pieces(keys):
             obj = self._shared.watches.services.get(key)
-            self._by_service[key] = [*self._targets_of(obj, view)] if obj else []
-            if not self._by_service[key]:
+            targets = [*self._targets_of(obj, view)] if obj else []
+            has_changed |= targets != self._by_service.get(key, [])
+            self._by_service[key] = targets
+            if not targets:
                 del self._by_service[key]
+        if has_changed:
+            self._by_address = self._index()
+        return self._by_address
+
+    def _index(self) -> dict[IPAddress, Target]:
+        """Choose a target for each address: a shared one is probed by one of its Services."""
         every = (target for targets in self._by_service.values() for target in targets)
         return {each.ip: each for each in sorted(every, key=lambda each: (each.counts, each.port))}
 

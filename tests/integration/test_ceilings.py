@@ -6,16 +6,29 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
+from tests.fakes.memory_api import MemoryApi
+from tests.fakes.memory_network import HOST
 from tests.fakes.memory_segment import replace_sockets_with_segment
+from tests.fakes.pod_links import with_pod_links
 from tests.fakes.virtual_time import run_virtual
 from tests.support.cluster import advertisement, pool
-from tests.support.fast_cluster import crash, fast_cluster, served, start_after_long_absence
+from tests.support.fast_cluster import (
+    crash,
+    fast_cluster,
+    power_off,
+    served,
+    start_after_long_absence,
+)
+from tests.support.work import counting
 
 from ferrolb.speaker.layer2.services import ServiceAnnouncer
 
 CEILINGS = tomllib.loads((Path(__file__).parents[1] / "ceilings.toml").read_text())
 NODES = ("n1", "n2", "n3")
 SERVICES = 90
+PODS = 100
+STARVED_PASS_S = 0.05
+"""A millisecond of CPU, with a quota of 20m."""
 SETTLE_S = 15
 
 
@@ -25,11 +38,16 @@ class Meter:
     def __init__(self):
         self.passes = Counter()
         self.until_announced = {}
+        self.pass_s = 0
+        self.reports = Counter()
+        self.reports_until_announced = {}
 
     async def measure(self, cluster, *, addresses):
         """Wait until the cluster rests; return the counts for each address."""
         self.passes.clear()
         self.until_announced.clear()
+        self.reports.clear()
+        self.reports_until_announced.clear()
         writes = cluster.api.writes
         writes.clear()
         await asyncio.sleep(SETTLE_S)
@@ -37,6 +55,7 @@ class Meter:
         return {
             "passes": self.passes.total() / addresses,
             "passes_until_announced": sum(self.until_announced.values()) / addresses,
+            "writes_until_announced": sum(self.reports_until_announced.values()) / addresses,
             "writes": (writes["events"] + writes["servicel2statuses"]) / addresses,
         }
 
@@ -47,16 +66,29 @@ def meter(monkeypatch):
     meter = Meter()
     reconcile = ServiceAnnouncer.reconcile
 
-    async def counting(announcer, key):
+    async def count(announcer, key):
+        if meter.pass_s:
+            await asyncio.sleep(meter.pass_s)
         before = len(announcer.announced)
         again = await reconcile(announcer, key)
         meter.passes[announcer] += 1
         if len(announcer.announced) > before:
             meter.until_announced[announcer] = meter.passes[announcer]
+            meter.reports_until_announced[announcer] = meter.reports[host()]
         return again
 
-    monkeypatch.setattr(ServiceAnnouncer, "reconcile", counting)
+    async def count_report(api, path, body, create=MemoryApi.create):
+        meter.reports[host()] += 1
+        return await create(api, path, body)
+
+    monkeypatch.setattr(MemoryApi, "create", count_report)
+    monkeypatch.setattr(ServiceAnnouncer, "reconcile", count)
     return meter
+
+
+def host():
+    _, number = HOST.get((None, None))
+    return number
 
 
 def owners(cluster):
@@ -91,6 +123,54 @@ def test_a_start_and_a_move(meter):
     of_start, of_move = run_virtual(main())
     assert excesses("start", of_start) == {}
     assert excesses("move", of_move) == {}
+
+
+@pytest.mark.parametrize("pass_s", [0, STARVED_PASS_S])
+def test_a_death(meter, monkeypatch, pass_s):
+    monkeypatch.setattr("ferrolb.speaker.program.DEFAULT_WORKERS", 1)  # passes share one CPU
+
+    async def main():
+        async with three_nodes(failover_time_s=3) as cluster:
+            await start(cluster, meter)
+            moving = owners(cluster)["n1"]
+            meter.pass_s = pass_s
+            power_off(cluster, "n1", monkeypatch)
+            return await meter.measure(cluster, addresses=moving)
+
+    assert excesses("death", run_virtual(main())) == {}
+
+
+def test_a_replaced_pod(meter, monkeypatch):
+    links = with_pod_links(monkeypatch)
+    plugins = {
+        "Cilium": ("lxc{:012x}", False),
+        "Calico": ("cali{:011x}", False),
+        "OVN-Kubernetes": ("{:015x}", True),
+        "Antrea, before the link joins its bridge": ("web-7d9c-{:06x}", False),
+    }
+
+    async def replace_pod(name, *, has_master):
+        meter.passes.clear()
+        with counting() as work:
+            links[1].add(name, has_master=has_master)
+            links[1].delete(name)
+        await asyncio.sleep(1)
+        return {"passes": meter.passes.total(), "lines": work.lines}
+
+    async def main():
+        async with three_nodes() as cluster:
+            await start(cluster, meter)
+            for number in range(PODS):
+                links[1].add(f"lxc{number:012x}")
+            for plugin, (name, has_master) in plugins.items():
+                counts = await replace_pod(name.format(PODS), has_master=has_master)
+                assert excesses("pod", counts) == {}, plugin
+            assert excesses("port", await replace_pod("vnet7", has_master=True)) == {}
+            _, endpoints = served("s0", homes=["n2"])
+            cluster.apply(endpoints)
+            assert excesses("endpoint", await meter.measure(cluster, addresses=1)) == {}
+
+    run_virtual(main())
 
 
 def test_a_restart(meter):

@@ -5,12 +5,14 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 
 from tests.fakes.memory_api import merge
+from tests.fakes.memory_network import Echoes
 from tests.support.cluster import node, service
 from tests.support.memory_cluster import OWN, MemoryCluster
 
 from ferrolb.protocols.gossip import MemberCrashed, MemberLeft, MemberState, SuspectsChanged
 from ferrolb.speaker.options import CheckMode, FailoverProfile
 
+SUSPECT_S = 1.5
 DEAD_S = 4.0
 """From a crash until the gossip declares the speaker dead."""
 
@@ -48,25 +50,49 @@ def served(name, *, homes=("other",), **spec):
 
 def crash(cluster, name):
     """End a speaker without a goodbye: it is suspected at once, and dead after `DEAD_S`."""
-    drivers = cluster.network.gossip
-    [driver] = (each for each in drivers if each.membership.own.name == name)
-    membership = driver.membership
+    driver = _end(cluster, name)
+    _suspect(cluster, driver, MemberCrashed)
+
+
+def _end(cluster, name):
+    [driver] = (each for each in cluster.network.gossip if each.membership.own.name == name)
 
     async def stay():
         pass
 
-    def declare_dead():
-        drivers.remove(driver)
-        membership.broadcast(MemberLeft(replace(membership.own, state=MemberState.DEAD)))
-
     driver.leave = stay
-    driver.on_event = membership.send_user = lambda *_: None
+    driver.on_event = driver.membership.send_user = lambda *_: None
     cluster.network.frames[int(name[1:])].set_interfaces({})
     cluster.tasks.pop(name).cancel()
+    return driver
+
+
+def _suspect(cluster, driver, *events):
+    membership = driver.membership
+
+    def declare_dead():
+        cluster.network.gossip.remove(driver)
+        membership.broadcast(MemberLeft(replace(membership.own, state=MemberState.DEAD)))
+
     membership.own = replace(membership.own, state=MemberState.SUSPECT)
-    membership.broadcast(MemberCrashed(membership.own))
-    membership.broadcast(SuspectsChanged(frozenset({name})))
+    for event in events:
+        membership.broadcast(event(membership.own))
+    membership.broadcast(SuspectsChanged(frozenset({membership.own.name})))
     asyncio.get_running_loop().call_later(DEAD_S, declare_dead)
+
+
+def power_off(cluster, name, monkeypatch):
+    """Let a node fall silent. The gossip suspects it after `SUSPECT_S`."""
+    driver = _end(cluster, name)
+    dead_ip, send = driver.membership.address.ip, Echoes.send
+
+    async def is_listening(ip, _port):
+        return None if ip == dead_ip else False
+
+    monkeypatch.setattr(Echoes, "send", lambda echoes, ip: ip == dead_ip or send(echoes, ip))
+    for module in ("platform.net.echo_driver", "speaker.members.node_checks"):
+        monkeypatch.setattr(f"ferrolb.{module}.is_listening", is_listening)
+    asyncio.get_running_loop().call_later(SUSPECT_S, _suspect, cluster, driver)
 
 
 def start_after_long_absence(cluster, name):

@@ -13,7 +13,7 @@ from tests.support.ownership.dead_nodes import MarkingRun, marks_of
 from tests.support.ownership.generator import story_at
 from tests.support.ownership.stored import read
 from tests.support.ownership.story import parse_story
-from tests.support.ownership_world import started, time_to_move
+from tests.support.ownership_world import ping_interval_s, started, time_to_move
 from tests.support.repetitions import IS_LONG
 
 from ferrolb.decisions.election import MARK, PROTOCOL, Report, with_report
@@ -35,7 +35,8 @@ def test_the_time_of_the_watched_node_applies(watchers_s, told_s, expected_s):
     tell_time(owner, told_s)
     world.run(1)
     world.strike(owner, "down")
-    assert expected_s <= time_to_move(world, ip, within_s=25) <= expected_s + 0.15
+    latest_s = expected_s + ping_interval_s(expected_s) + 0.05
+    assert expected_s <= time_to_move(world, ip, within_s=25) <= latest_s
 
 
 def test_a_node_keeps_its_time_while_its_speaker_is_down_even_for_new_speakers():

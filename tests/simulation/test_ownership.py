@@ -14,6 +14,7 @@ from tests.support.ownership_world import (
     Setup,
     World,
     add_service,
+    ping_interval_s,
     started,
     time_to_move,
 )
@@ -47,7 +48,8 @@ def test_a_shorter_silence_than_the_failover_time_moves_nothing(failover_s, netw
         world.run(failover_s + 7.37)
     assert world.moves == []
     world.strike(owner, "down")
-    assert failover_s <= time_to_move(world, ip, within_s=failover_s + 1) <= failover_s + 0.2
+    latest_s = failover_s + ping_interval_s(failover_s) + 0.1
+    assert failover_s <= time_to_move(world, ip, within_s=failover_s + 1) <= latest_s
 
 
 @pytest.mark.rule("W-1")

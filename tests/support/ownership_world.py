@@ -48,6 +48,7 @@ __all__ = [
     "Setup",
     "World",
     "add_service",
+    "ping_interval_s",
     "started",
     "time_to_move",
 ]
@@ -358,6 +359,11 @@ def started(**setup):
     ip = world.addresses[0]
     names = dict.fromkeys((world.cache[ip], *elect(ip, world.nodes, scores={})))
     return world, ip, [world.nodes[name] for name in names]
+
+
+def ping_interval_s(failover_s):
+    """Return for how long a death may go unnoticed."""
+    return min(max(failover_s / 6, 0.1), 0.5)
 
 
 def time_to_move(world, ip, *, within_s):

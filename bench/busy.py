@@ -5,12 +5,10 @@ import itertools
 import time
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
-from functools import partial
 from ipaddress import ip_address
 from typing import Final
 
 from bench.bgp import create_service
-from bench.cluster import at_once
 from bench.labs import VIRTUAL, lab_of
 from bench.objects import POOL_RANGE, address_text, advertisement_object, pool_object, service_name
 from bench.pod_links import PodLinks, pod_links
@@ -190,7 +188,8 @@ class _Cluster:
                 await client.create(IP_ADDRESS_POOLS.path(DEFAULT_NAMESPACE), pool_object())
                 advertisements = L2_ADVERTISEMENTS.path(DEFAULT_NAMESPACE)
                 await client.create(advertisements, advertisement_object())
-            await at_once(numbers, partial(create_service, client))
+            for number in numbers:
+                await create_service(client, number)
 
     async def _set_endpoint(self, address: str) -> None:
         patch: JsonObject = {"endpoints": [{"addresses": [address], "nodeName": _VICTIM}]}

@@ -8,6 +8,7 @@ from click.testing import CliRunner
 from ferrolb.cli.flags import SpeakerFlags
 from ferrolb.cli.root import root
 from ferrolb.cli.speaker import command, speaker_options
+from ferrolb.sandbox.lab.machine import WITHOUT_FIRMWARE
 from ferrolb.speaker import GossipOptions
 
 ENVIRONMENT = {
@@ -26,7 +27,7 @@ def parse(monkeypatch):
         for name, value in environment.items():
             monkeypatch.setenv(name, value)
         context = command.make_context("speaker", [*arguments])
-        return speaker_options(SpeakerFlags(**context.params), environment)
+        return speaker_options(SpeakerFlags(**context.params), environment | WITHOUT_FIRMWARE)
 
     return run
 

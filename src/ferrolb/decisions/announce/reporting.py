@@ -73,8 +73,7 @@ class Reporter:
         self._without_proxy: dict[NodeName, None] = {}
         self._node_ready_at: float | None = None
         self._has_waited = False
-        self.awaits_probes = False
-        """Whether the forwarding check has yet to end this node's probation."""
+        self._awaits_probes = False
         self.awaited: Awaited | None = Awaited.NODE
         """What the speaker is waiting for; None once it has started."""
         self.given_up: frozenset[Awaited] = frozenset()
@@ -118,6 +117,10 @@ class Reporter:
                 if node == own
             }:
                 self._reach.inherit(failed)
+
+    def on_probation(self, *, awaits_probes: bool) -> None:
+        """Note whether the forwarding check has yet to end this node's probation."""
+        self._awaits_probes = awaits_probes
 
     def on_health(
         self, *, is_node_ready: bool, proxy: Proxy, now: float, pods: Pods = Pods.ROUTED
@@ -184,7 +187,7 @@ class Reporter:
         is_starting = self.awaited is not None or pools is None
         return Report(
             is_starting=is_starting,
-            is_unproven=self._has_waited and self.awaits_probes and not is_starting,
+            is_unproven=self._has_waited and self._awaits_probes and not is_starting,
             has_proxy=self._proxy is not Proxy.ABSENT,
             forgoes_proxy=self._proxy is Proxy.ABSENT and Awaited.PROXY in self.given_up,
             without_proxy=frozenset(map(node_id, self._without_proxy)),

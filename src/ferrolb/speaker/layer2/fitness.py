@@ -117,7 +117,7 @@ class FitnessReporter:
 
     def set_probation(self, stage: ProbationStage) -> None:
         """Note whether new BGP routes must wait for probes; `publish` gossips it."""
-        self._reporter.awaits_probes = bool(stage.failback_obstacle)
+        self._reporter.on_probation(awaits_probes=bool(stage.failback_obstacle))
 
     def publish(self) -> None:
         """Gossip this node's readiness and failed interfaces, if they have changed."""

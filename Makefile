@@ -29,7 +29,7 @@ BUILD_IMAGE = $(if $(CONTAINER_TOOL),scripts/build_in_container.sh $(CONTAINER_T
 IMAGE_TOOLS = $(if $(CONTAINER_TOOL),,can-build-image $(STAMP))
 
 # The folders of tests, by what they need.
-QUICK := tests/programs tests/unit tests/conformance tests/e2e
+QUICK := tests/e2e tests/programs tests/unit tests/conformance
 SIMULATIONS := tests/simulation tests/property
 LABS := tests/lab tests/interop tests/integration tests/deploy
 TOOLS := tests/tools tests/contract tests/image
@@ -101,9 +101,10 @@ check: $(STAMP) ## Check format, lint, imports, types, generated files and links
 	$(BIN)/python scripts/check_docs.py
 	$(BIN)/pytest -qq --collect-only tests/contract > /dev/null # each difference of the API server is documented
 
-test: lab-packages kubectl check ## Run the checks, the quick tests and one lab; ARGS go to pytest
+# The checks use one core, so they run beside the tests. With $(MAKE), --dry-run would run the line.
+test: lab-packages kubectl ## Run the checks, the quick tests and one lab; ARGS go to pytest
 	@scripts/fetch_manifests.sh build/manifests || echo "the tests of MetalLB's manifests are left out"
-	@$(call run_tests,$(QUICK))
+	@trap wait EXIT; make --no-print-directory check & $(call run_tests,$(QUICK)); wait $$!
 	@$(if $(ARGS),,$(IN_VENV) $(BIN)/pytest -q -rs tests/smoke)
 
 test-all: setup ## Run all of CI that this machine can, and list what it cannot

@@ -14,7 +14,7 @@ tests=(
   tests/unit/cli tests/unit/diagnostics/{explain,history,ui}
   tests/unit/platform/kube/test_{access,client,connecting,exec_plugin,logins,proxies}.py
   tests/unit/platform/runtime/test_tls.py
-  tests/integration/test_{explain,migrate,plan,pod_logs,status_watch,ui,workstation}.py
+  tests/integration/test_{explain,extras,input,migrate,plan,pod_logs,status_watch,ui,workstation}.py
 )
 
 status=0

@@ -53,7 +53,7 @@ def with_faults(*faults: Fault) -> Trial:
 
 
 IN_LAB = [one for one in SAMPLE if not one.is_only_in_objects]
-"""`tests/programs/scenarios/test_answers.py` has the others."""
+"""`tests/integration/test_remedies.py` has the others."""
 ALONE = [with_faults(one) for one in FAULTS if IS_LONG or one in IN_LAB]
 PAIRS = [
     with_faults(*pair) for pair in random.Random(1).sample(possible_pairs(), 80 if IS_LONG else 2)

@@ -55,7 +55,7 @@ def assert_can_move(tenant):
     [fault for fault in SAMPLE if fault.is_only_in_objects],
     ids=lambda fault: fault.name.replace(" ", "_"),
 )
-def test_a_mistake_is_named_and_its_remedy_works(tenant, bystander, fault):
+def test_a_mistake_is_named_and_its_remedy_works(only_errors_logged, tenant, bystander, fault):
     trial = MemoryTrial(name=fault.name, given=fault.given, faults=(fault,))
     trial.tenant = tenant
     trial.build()
@@ -68,3 +68,4 @@ def test_a_mistake_is_named_and_its_remedy_works(tenant, bystander, fault):
     assert bystander.is_served()
     if trial.has_remedy:
         assert_can_move(tenant)
+    assert [line for line in only_errors_logged if "exc_info" in line] == []

@@ -11,7 +11,7 @@ import pytest
 
 from ferrolb._compat.modules import _MOVED, _current
 
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).parents[2]
 RELEASED = ROOT / "tests/vectors/released"
 
 IMPORT_EACH = """

@@ -214,6 +214,8 @@ def test_annotations_of_the_pods_stand_for_flags(node, row):
             each["code"]: each for each in json.loads(node.ferrolb("status", "-ojson"))["findings"]
         }
 
+    on_n1 = {"endpoints": [{"addresses": ["10.244.0.5"], "nodeName": "n1"}]}  # it has the speaker
+    node.kubectl("patch", "endpointslice/near", "--type=merge", "-p", json.dumps(on_n1))
     node.kubectl("label", "service/near", label)
     [remedy] = wait_until("a missing RoleBinding", lambda: findings().get("mayNotMarkPods"))["do"]
     assert findings().keys() == {"mayNotMarkPods", "singleController"}

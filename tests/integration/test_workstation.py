@@ -165,8 +165,10 @@ def test_a_plugin_asks_for_a_password_at_the_terminal(cluster, tmp_path, mode):
     assert "secret" not in terminal.text
 
 
-def test_ctrl_c_ends_a_login_and_leaves_the_terminal_usable(cluster, tmp_path):
-    config = with_plugin(cluster, tmp_path, "import getpass; getpass.getpass()")
+@pytest.mark.parametrize("handler", ["default_int_handler", "SIG_IGN"])
+def test_ctrl_c_ends_a_login_and_leaves_the_terminal_usable(cluster, tmp_path, handler):
+    plugin = f"import getpass, signal; signal.signal(2, signal.{handler}); getpass.getpass()"
+    config = with_plugin(cluster, tmp_path, plugin)
     with in_terminal("status", f"--kubeconfig={config}") as terminal:
         terminal.wait_for("Password: ")
         terminal.type("\x03")

@@ -7,9 +7,10 @@ import base64
 import os
 import shutil
 import signal
-from contextlib import closing, suppress
+from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field
 from datetime import datetime
+from importlib.util import find_spec
 from typing import TYPE_CHECKING, Annotated, Final
 
 import msgspec
@@ -21,7 +22,7 @@ from ferrolb.platform.kube.login.kubeconfig import EXEC_GROUP
 from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from ferrolb.model import JsonObject
     from ferrolb.platform.kube.login.kubeconfig import Cluster, ExecConfig
@@ -30,7 +31,7 @@ RUN_S: Final = 60.0
 """The time limit for an unattended credential plugin, which may call a remote identity provider."""
 
 _GRACE_S: Final = 1.0
-"""How long an interactive plugin may take to exit after Ctrl-C, so it can restore the terminal."""
+"""How long an interactive plugin may take to exit after Ctrl-C, before it is killed."""
 
 MAX_ANSWER_BYTES: Final = 1024 * 1024
 """The most output accepted from a plugin; a token and some certificates have a few kB."""
@@ -140,7 +141,8 @@ class ExecPlugin:
         """
         try:
             async with timeout(None if self._is_attended else RUN_S):
-                output = await self._output()
+                with _restoring_terminal() if self._is_interactive else nullcontext():
+                    output = await self._output()
         except TimeoutError:
             raise self._error(f"has not answered in {RUN_S:g} s") from None
         except OSError as error:
@@ -206,6 +208,24 @@ class ExecPlugin:
 
     def _error(self, text: str) -> CredentialsError:
         return CredentialsError(f"plugin {self._command} {text}")
+
+
+@contextmanager
+def _restoring_terminal() -> Iterator[None]:
+    """Restore the terminal after Ctrl-C: a plugin that dies at a password prompt leaves no echo."""
+    if find_spec("termios") is None:  # Windows
+        yield
+        return
+    import termios  # noqa: PLC0415
+
+    settings = termios.tcgetattr(0)
+    try:
+        yield
+    except asyncio.CancelledError:
+        with suppress(termios.error):  # the terminal may have been closed
+            if termios.tcgetattr(0) != settings:
+                termios.tcsetattr(0, termios.TCSANOW, settings)
+        raise
 
 
 def _cluster_info(cluster: Cluster) -> JsonObject:

@@ -54,7 +54,10 @@ BODY_S: Final = 5.0
 """Time limit for receiving a request's body; the API server sends it at once."""
 
 VALIDATION_S: Final = 4.0
-"""Time limit for validating an object. The API server waits 10 s, which includes our reads."""
+"""Time limit for validating an object."""
+
+ANSWER_S: Final = 9.0
+"""Time limit for the reads and the validation together. The API server waits 10 s."""
 
 _UNDECIDED: Final = Decision(
     warnings=("too large to be checked in time; the ConfigurationState will say what is wrong",)
@@ -146,6 +149,8 @@ class WebhookApp:
         if isinstance(review, BadReview):
             return answer_to_unreadable(review)
         rule = RULES[path]
+        loop = asyncio.get_running_loop()
+        answer_by = loop.time() + ANSWER_S
         try:
             existing = await self._existing.read(
                 objects_needed(rule, review, namespace=self._namespace)
@@ -154,18 +159,19 @@ class WebhookApp:
             return answer(review, Decision(refusals=(Refusal("", str(error)),)))
         assigned = self._assigned()
         decision = await self._validate(
-            lambda: decide(rule, review, existing, namespace=self._namespace, assigned=assigned)
+            lambda: decide(rule, review, existing, namespace=self._namespace, assigned=assigned),
+            within_s=min(self._validation_s, answer_by - loop.time()),
         )
         return answer(review, decision)
 
-    async def _validate(self, work: Callable[[], Decision]) -> Decision:
+    async def _validate(self, work: Callable[[], Decision], *, within_s: float) -> Decision:
         """Run a validation in a thread, so that it does not delay the assignment of addresses.
 
         If the validation times out, the object is admitted. That is safe, because the controller
         validates stored objects again.
         """
         try:
-            async with timeout(self._validation_s):
+            async with timeout(within_s):
                 await self._turn.acquire()
                 self._validating = asyncio.create_task(asyncio.to_thread(work))
                 self._validating.add_done_callback(lambda _: self._turn.release())

@@ -5,10 +5,11 @@ import json
 from typing import Any
 
 import pytest
+from tests.fakes.virtual_time import run_virtual
 from tests.support.webhook_caller import NAMESPACE, review
 
 from ferrolb.controller.webhook.app import WebhookApp
-from ferrolb.controller.webhook.existing import ExistingError
+from ferrolb.controller.webhook.existing import PATIENCE_S, ExistingError
 
 POOLS = "/validate-metallb-io-v1beta1-ipaddresspool"
 BAD = {"metadata": {"name": "p", "namespace": NAMESPACE}, "spec": {"addresses": ["?"]}}
@@ -26,7 +27,7 @@ class Existing:
         return {kind: [] for kind in kinds}
 
 
-def asked(app: WebhookApp, body: Any) -> Any:
+async def ask(app: WebhookApp, body: Any) -> Any:
     """Return the response to one question."""
     sent: list[Any] = []
 
@@ -36,8 +37,29 @@ def asked(app: WebhookApp, body: Any) -> Any:
     async def send(message: Any) -> None:
         sent.append(message)
 
-    asyncio.run(app({"type": "http", "path": POOLS, "method": "POST"}, receive, send))
+    await app({"type": "http", "path": POOLS, "method": "POST"}, receive, send)
     return json.loads(sent[1]["body"])["response"]
+
+
+def asked(app: WebhookApp, body: Any) -> Any:
+    return asyncio.run(ask(app, body))
+
+
+def test_slow_reads_and_an_endless_validation_end_before_the_api_server_gives_up(monkeypatch):
+    api_server_waits_s = 10
+
+    class TwoSlowReads(Existing):
+        async def read(self, kinds):
+            await asyncio.sleep(2 * PATIENCE_S)
+            return await super().read(kinds)
+
+    async def main():
+        app = WebhookApp(TwoSlowReads(), namespace=NAMESPACE)
+        response = await asyncio.wait_for(ask(app, review(BAD)), api_server_waits_s)
+        assert "in time" in response["warnings"][0]
+
+    monkeypatch.setattr(asyncio, "to_thread", lambda _: asyncio.Event().wait())
+    run_virtual(main())
 
 
 @pytest.mark.parametrize(("validation_s", "is_allowed"), [(30.0, False), (0.0, True)])

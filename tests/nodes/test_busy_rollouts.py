@@ -5,6 +5,7 @@ from contextlib import ExitStack
 
 import pytest
 from tests.nodes.conftest import MANIFEST, running_nodes, wait_installed
+from tests.nodes.traffic import add_web_pods
 from tests.support.cluster import advertisement, pool, service
 from tests.support.repetitions import IS_LONG
 
@@ -25,9 +26,7 @@ def serve_spread(cluster):
     """With the policy Local, no connection survives a move by chance."""
     spread = advertisement("spread")
     spread["metadata"]["annotations"] = {"ferrolb.io/placement": "spread"}
-    for node in NODES:
-        cluster.lab.add_pod(f"web-{node}", node, labels={"app": "web"})
-    cluster.kubectl("wait", "pods", "--all", "--for=condition=Ready")
+    add_web_pods(cluster, *NODES)
     spec = {"selector": {"app": "web"}, "externalTrafficPolicy": "Local"}
     ports = ({"port": 80, "targetPort": 8080},)
     services = (service(f"web{number}", ports=ports, **spec) for number in range(len(IPS)))

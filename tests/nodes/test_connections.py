@@ -9,7 +9,7 @@ from contextlib import ExitStack
 
 import pytest
 from tests.nodes.conftest import IMAGE, PATIENCE, ROOT, restarts, running_nodes, wait_installed
-from tests.nodes.traffic import CONNECTIONS, WEB, serve_web, unbroken
+from tests.nodes.traffic import CONNECTIONS, WEB, add_web_pods, serve_web, unbroken
 from tests.support.cluster import advertisement, wait_until
 from tests.support.installers import Helm, run
 
@@ -132,7 +132,7 @@ def reboot(cluster, node):
     cluster.lab.heal("power-off", node)
     wait_until("its speaker was started again", lambda: restarts(cluster, node) > before)
     cluster.kubectl("uncordon", node)
-    cluster.lab.add_pod(f"web-{node}", node, labels={"app": "web"})
+    add_web_pods(cluster, node)
     wait_installed(cluster, PROGRAMS)
 
 

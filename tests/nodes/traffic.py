@@ -17,6 +17,7 @@ from tests.support.lab_cluster import LabCluster
 from ferrolb.sandbox.envtest import find_binaries
 from ferrolb.sandbox.lab import Witness, holding
 from ferrolb.sandbox.lab.measuring import requesting
+from ferrolb.sandbox.lab.nodes.images import BACKEND
 
 RATE = 1000
 """Requests a second to the Service's address; a tenth as many go past the load balancer."""
@@ -31,11 +32,35 @@ WEB = "203.0.113.100"
 WEB_POOL = (pool("web", f"{WEB}/32", autoAssign=False), advertisement("web"))
 _NODES = ("n1", "n2", "n3")
 
+BACKEND_RESOURCES = {"requests": {"cpu": "200m"}}
+"""As much as the two speakers of a rollout, or the starting one starves a Pod on a slow machine."""
+
+
+def add_web_pods(cluster: LabCluster, *nodes: str) -> None:
+    """Start a Pod with the label `app: web` on each of these nodes, and wait until it is ready."""
+    cluster.apply(*map(_web_pod, nodes))
+    names = (f"pod/web-{node}" for node in nodes)
+    cluster.kubectl("wait", *names, "--for=condition=Ready", "--timeout=30s")
+
+
+def _web_pod(node: str) -> dict:
+    container = {
+        "name": "backend",
+        "image": BACKEND,
+        "readinessProbe": {"httpGet": {"port": 8080}, "periodSeconds": 1},
+        "resources": BACKEND_RESOURCES,
+    }
+    return {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": f"web-{node}", "namespace": "default", "labels": {"app": "web"}},
+        "spec": {"nodeName": node, "terminationGracePeriodSeconds": 2, "containers": [container]},
+    }
+
 
 def serve_web(cluster: LabCluster, protocols: tuple[str, ...] = ("TCP",)) -> str:
     """Return the address of a Service with a pod on each node, once all of them answer."""
-    for node in _NODES:
-        cluster.lab.add_pod(f"web-{node}", node, labels={"app": "web"})
+    add_web_pods(cluster, *_NODES)
     web = service(
         "web",
         annotations={"metallb.io/address-pool": "web"},

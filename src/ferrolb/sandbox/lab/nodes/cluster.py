@@ -255,7 +255,7 @@ def _pod(
         "image": BACKEND,
         "args": [str(port) for port in ports],
         "readinessProbe": {"httpGet": {"port": ports[0]}, "periodSeconds": 1},
-        # as FerroLB's Pods: without a request, a starting speaker starves it on a busy machine
+        # without a request, a starting speaker starves it on a busy machine
         "resources": {"requests": {"cpu": "20m"}},
     }
     return {

@@ -98,6 +98,8 @@ def run_parts(parts: Iterable[Part], on_end: Callable[[Outcome], None] = lambda 
             on_end(Outcome(part.target, status == 0, seconds))
 
     with _machine_lock(), ThreadPoolExecutor() as threads, ExitStack() as stack:
+        failed_tests = stack.enter_context(tempfile.NamedTemporaryFile("r", encoding="utf-8"))
+        environment = {**os.environ, "FERROLB_FAILED_TESTS": failed_tests.name}
         background: list[Future[None]] = []
         for part in parts:
             if obstacles := part.obstacles():
@@ -105,12 +107,14 @@ def run_parts(parts: Iterable[Part], on_end: Callable[[Outcome], None] = lambda 
                 continue
             say(f"== make {part.target}")
             if part.is_in_background:
-                process = stack.enter_context(_in_background(part.target))
+                process = stack.enter_context(_in_background(part.target, environment))
                 background.append(threads.submit(await_end, part, process))
             else:
-                await_end(part, stack.enter_context(subprocess.Popen([*_MAKE, part.target])))
+                process = subprocess.Popen([*_MAKE, part.target], env=environment)
+                await_end(part, stack.enter_context(process))
         for ending in background:
             ending.result()
+        failed += failed_tests.read().splitlines()
     for title, lines in {"passed": passed, "left out": left_out, "FAILED": failed}.items():
         if lines:
             say(f"== {title}", *lines)
@@ -133,12 +137,12 @@ def _machine_lock() -> Iterator[None]:
 
 
 @contextmanager
-def _in_background(target: str) -> Iterator[subprocess.Popen[bytes]]:
+def _in_background(target: str, environment: dict[str, str]) -> Iterator[subprocess.Popen[bytes]]:
     """Start a part with its own TMPDIR: pytest can fail if two runs clean one folder at once."""
     with (
         tempfile.TemporaryDirectory() as folder,
         subprocess.Popen(
-            [*_MAKE, target], env={**os.environ, "TMPDIR": folder}, start_new_session=True
+            [*_MAKE, target], env={**environment, "TMPDIR": folder}, start_new_session=True
         ) as process,
     ):
         try:

@@ -24,7 +24,11 @@ settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "fixed"))
 # Speakers have the same failover time on every host, as in labs.
 os.environ["FERROLB_DMI_DIR"] = "/nonexistent"
 
-pytest_plugins = ["tests.support.lab_fixtures", "tests.support.lab_report"]
+pytest_plugins = [
+    "tests.support.failed_tests",
+    "tests.support.lab_fixtures",
+    "tests.support.lab_report",
+]
 
 collect_ignore = ["ui", "kernel", "kubeadm", "ovn", "older_kubernetes", "fresh_debian"]
 """They need further software, such as a browser, and run only if named, as `make test-ui` does."""

@@ -44,6 +44,18 @@ def test_no_part_stops_the_next(tmp_path, first, strict, status, ending):
     assert ending in done.stdout
 
 
+def test_the_summary_ends_with_the_failed_test_and_its_message(tmp_path):
+    (tmp_path / "test_it.py").write_text("def test_loss(): raise OSError('3 requests\\nlost')")
+    (tmp_path / "Makefile").write_text(
+        f"bad: ; {sys.executable} -m pytest -p tests.support.failed_tests\nlast: ; :\n"
+    )
+    argv = sys.executable, ROOT / "scripts/run_parts.py", "bad", "last"
+    done = run(*argv, cwd=tmp_path, TMPDIR=str(tmp_path), PYTHONPATH=str(ROOT))
+    last = done.stdout.splitlines()[-1]
+    assert last.startswith("test_it.py::test_loss: ")
+    assert last.endswith("OSError: 3 requests lost")
+
+
 def test_a_second_run_waits_for_the_first(tmp_path):
     def start(part):
         argv = sys.executable, ROOT / "scripts/run_parts.py", part

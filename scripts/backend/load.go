@@ -19,6 +19,10 @@ const patience = 5 * time.Second
 // A client's own ports are these, on each of its addresses.
 const firstPort, ports = 5000, 60000
 
+// maxLag is how many overdue requests are still made. A client that got no CPU for a while would
+// otherwise open thousands of connections at once, and time out on answers that it has not read.
+const maxLag = 3
+
 // tally counts what became of the requests to one address.
 type tally struct {
 	Sent     int `json:"sent"`
@@ -46,18 +50,22 @@ func load(rate int, sources, addresses []string) {
 	var asking sync.WaitGroup
 	start := time.Now()
 	last := len(sources) - 1
-	for sent := 0; ; sent++ {
+	interval := time.Second / time.Duration(rate)
+	for turn := 0; ; turn++ {
 		select {
 		case <-ended:
 			asking.Wait()
 			json.NewEncoder(os.Stdout).Encode(tallies)
 			return
-		case <-time.After(time.Until(start.Add(time.Duration(sent) * time.Second / time.Duration(rate)))):
+		case <-time.After(time.Until(start.Add(time.Duration(turn) * interval))):
 		}
-		number := int(start.UnixMilli()) + sent
+		if oldest := int(time.Since(start)/interval) - maxLag; turn < oldest {
+			turn = oldest
+		}
+		number := int(start.UnixMilli()) + turn
 		source, port := sources[number/ports%last], firstPort+number%ports
 		for index, address := range addresses {
-			if index > 0 && sent%10 != 0 {
+			if index > 0 && turn%10 != 0 {
 				continue
 			}
 			tally := tallies[address]

@@ -18,12 +18,14 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
 )
 
 func main() {
+	runtime.GOMAXPROCS(1) // waking a second thread costs more than a request
 	if filepath.Base(os.Args[0]) == "pause" {
 		// With -v, Kubernetes' own prints its version and ends; `kubeadm upgrade` runs that as a Job.
 		if len(os.Args) == 1 {
@@ -50,14 +52,17 @@ func main() {
 	<-notified(syscall.SIGINT, syscall.SIGTERM)
 }
 
+var (
+	pod, _       = os.Hostname()
+	namespace, _ = os.ReadFile("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
+)
+
 // answer returns what this Pod says to a client.
 func answer(client string) []byte {
 	host, _, _ := net.SplitHostPort(client)
 	if ip := net.ParseIP(host); ip != nil {
 		host = ip.String() // an IPv4 client of a socket for both families
 	}
-	pod, _ := os.Hostname()
-	namespace, _ := os.ReadFile("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 	text, _ := json.Marshal(map[string]string{
 		"pod": pod, "namespace": string(namespace), "node": os.Getenv("NODE_NAME"), "client": host,
 	})

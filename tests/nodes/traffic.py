@@ -106,17 +106,19 @@ def asked_meanwhile(cluster: LabCluster, address: str) -> Iterator[None]:
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,
+        start_new_session=True,  # where Linux schedules by session, it gets as much CPU as a node
     )
     try:
         yield
     finally:
+        seconds = time.monotonic() - began
         printed, errors = asking.communicate(timeout=30)  # it ends with its input
     seen = json.loads(printed)
-    sys.stdout.write(f"{seen}\n{errors}")
+    sys.stdout.write(f"in {seconds:.0f} s: {seen}\n{errors}")
     assert seen[control]["lost"] == 0, f"lost without a load balancer too:\n{errors[-2000:]}"
     assert seen[ours]["lost"] == 0, f"{moves(cluster, address, began)}\n{errors[-2000:]}"
     # a connection that is open while its address moves to another node breaks; few are at a time
-    assert seen[ours]["repeated"] < RATE
+    assert seen[ours]["repeated"] < seen[ours]["sent"] / seconds, errors[-2000:]
 
 
 def moves(cluster: LabCluster, address: str, since: float) -> str:

@@ -15,6 +15,9 @@ from bench.trial import Product, Sizes
 _NOISE_RATIO: Final = 1.2
 """Single samples that differ by no more than this factor show no winner."""
 
+_MARGIN_RATIO: Final = 1.05
+"""The same for the medians of repeated samples: a steady but tiny difference is no win."""
+
 
 @dataclass(frozen=True, slots=True)
 class _Line:
@@ -141,7 +144,8 @@ def _is_clearly_less(values: Sequence[float], others: Sequence[float]) -> bool:
     if max(values) >= min(others):
         return False
     is_repeated = len(values) > 1 and len(others) > 1
-    return is_repeated or median(others) > _NOISE_RATIO * median(values)
+    least_ratio = _MARGIN_RATIO if is_repeated else _NOISE_RATIO
+    return median(others) > least_ratio * median(values)
 
 
 def _table_row(cells: Sequence[str]) -> str:

@@ -36,12 +36,14 @@ def cells(page, label):
         ([1], [0], "MetalLB"),
         ([1, 2, 9], [9, 20, 21], ""),
         ([9, 20, 21], [1, 2, 10], ""),
-        ([100, 101, 102], [103, 104, 105], "FerroLB"),
-        ([100, 101, 102], [103], ""),
+        ([99, 100, 101], [104, 105, 106], ""),
+        ([104, 105, 106], [99, 100, 101], ""),
+        ([99, 100, 101], [105, 106, 107], "FerroLB"),
+        ([99, 100, 101], [106], ""),
         ([1, 2, 9], [8], ""),
     ],
 )
-def test_a_winner_needs_separate_ranges_or_more_than_a_fifth(ours, theirs, winner):
+def test_a_winner_needs_separate_ranges_and_a_margin(ours, theirs, winner):
     page = page_of("start_s", ours, theirs)
     assert cells(page, "starting speakers announce")["winner"] == winner
     assert ("Loading Python code takes" in page) == (winner == "MetalLB")

@@ -277,13 +277,11 @@ clean: ### remove everything that make made
 
 test-churn: setup ; @$(LONG) $(RUN_PYTEST) -s tests/lab/test_churn.py ## [10 min, lab] memory and metric series while 14,000 Services come and go; SPEAKERS=1
 test-connections: $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_{connections,placement,busy_rollouts}.py ## [16 min, go, nodes] open connections through restarts, upgrades and reboots, in both modes of kube-proxy
-test-forwarding: $(NODES) ; @$(LONG) FERROLB_TRIAL_MINUTES=$(MINUTES) $(RUN_PYTEST) -s tests/simulation/test_lanes.py tests/{simulation,lab,nodes}/test_forwarding*.py ## [40 min, go, nodes] nodes that do not serve, rollouts beside MetalLB, and routine without false alarms; MINUTES=10
-test-healthy: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real FERROLB_TRIAL_MINUTES=$(MINUTES) FERROLB_TRIAL_SEED=$(SEED) $(RUN_PYTEST) -s -m long tests/envtest/test_healthy.py ## [15 min, go, lab] everyday changes in generated clusters harm no other Service; MINUTES=10 SEED=1
-test-edits: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) tests/{property,lab}/test_file_edits.py tests/lab/test_one_address.py ## [25 min, go, lab] 2,000 edits of a file, twenty in a lab, and a shared address with kube-proxy
+test-forwarding: $(NODES) ; @$(LONG) FERROLB_TRIAL_MINUTES=$(MINUTES) $(RUN_PYTEST) -s tests/{lab,nodes}/test_forwarding*.py ## [40 min, go, nodes] nodes that do not serve, rollouts beside MetalLB, and routine without false alarms; MINUTES=10
+test-healthy: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real FERROLB_TRIAL_MINUTES=$(MINUTES) FERROLB_TRIAL_SEED=$(SEED) $(RUN_PYTEST) -s -m long tests/envtest/test_healthy.py tests/lab/test_{file_edits,one_address}.py ## [20 min, go, lab] everyday changes and edits of files harm no other Service; MINUTES=10 SEED=1
 test-manifests: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/nodes/test_{manifests,bgp,bfd,from_frr_k8s,last_valid}.py ## [20 min, go, nodes] MetalLB's manifests with our images, on real nodes
 test-network-managers: setup ; @$(RUN_PYTEST) tests/network_managers ## [15 min, debian, lab] vip and a speaker beside systemd-networkd, NetworkManager and firewalld
 test-replies: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/{lab,nodes}/test_replies.py ## [6 min, go, nodes] reply-via and answer-ping in a lab, and on real nodes in both modes of kube-proxy
-test-rootless: setup ; @$(IN_VENV) scripts/test_rootless.sh $(ARGS) ## [30 min, go, lab] the tests that make networks, without any right (root gives all of them up)
 test-switch: has-metallb $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_switch.py ## [12 min, go, nodes, metallb] from MetalLB to FerroLB and back, under traffic
 test-upgrades: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/lab/test_planned_upgrade.py tests/nodes/test_upgrades.py ## [45 min, go, nodes] from each earlier release to this one and back, under traffic
 test-vip: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) -s tests/lab/test_vip_members.py tests/envtest/test_vip*.py ## [20 min, go, lab, debian] vip under systemd, with expiring certificates, other keys and earlier releases
@@ -294,13 +292,13 @@ test-announcements: has-metallb setup ## [20 min, lab, metallb] the same generat
 test-assignments: has-metallb setup ## [11 min, metallb] the same generated edits for MetalLB's controller and for ours; SEQUENCES=300
 	@$(IN_VENV) FERROLB_SEQUENCES=$(or $(SEQUENCES),300) $(BIN)/pytest -qs tests/interop/test_assignments.py $(ARGS)
 
-test-dead-endpoints: $(NODES) ## [30 min, go, nodes] --drop-dead-endpoints in 2,000 stories, through 20 cut cables, and in kubeadm's cluster
+test-dead-endpoints: $(NODES) ## [20 min, go, nodes] --drop-dead-endpoints through 20 cut cables, and in kubeadm's cluster
 	scripts/build_nodes.sh kubeadm
-	@for file in simulation/test_dead_nodes nodes/test_dead_endpoints kubeadm/test_dead_endpoints; do \
+	@for file in nodes/test_dead_endpoints kubeadm/test_dead_endpoints; do \
 	  $(LONG) $(RUN_PYTEST) -s tests/$$file.py; \
 	done
 
-test-fresh-debian: can-run-nodes envtest-build manifests ## [75 min, go, nodes, debian] the README's commands in a fresh Debian 13, and its image on real nodes
+test-fresh-debian: can-run-nodes envtest-build manifests ## [20 min, go, nodes, debian] the README's commands in a fresh Debian 13, and its image on real nodes
 	scripts/setup.sh $(VENV) fresh
 	@$(RUN_PYTEST) --durations=0 tests/fresh_debian/test_readme.py
 
@@ -341,12 +339,11 @@ test-pythons: setup ## [5 min, micromamba] the commands' tests with conda-forge'
 	@$(IN_VENV) scripts/test_pythons.sh $(PYTHONS)
 
 # The repetitions and variants that CI leaves out, without the files that have a suite of their own.
-IN_OTHER_SUITES := $(addprefix tests/,property/test_file_edits envtest/test_healthy envtest/test_vip \
-  $(addprefix simulation/test_,dead_nodes forwarding lanes) \
+IN_OTHER_SUITES := $(addprefix tests/,envtest/test_healthy envtest/test_vip \
   $(addprefix lab/test_,churn file_edits forwarding one_address planned_upgrade replies vip_members) \
   $(addprefix nodes/test_,bfd bgp busy_rollouts forwarding from_frr_k8s last_valid manifests placement))
 VARIANTS := $(LONG) PYTEST_ADDOPTS="$(addprefix --deselect=,$(IN_OTHER_SUITES))"
 
-test-variants: ; @$(VARIANTS) $(MAKE) -k test test-simulation test-tools ## [30 min, lab] all repetitions of test, test-simulation and test-tools
+test-variants: ; @$(VARIANTS) $(MAKE) -k test test-simulation test-tools ## [50 min, lab] all repetitions of test, test-simulation and test-tools
 test-variants-lab: ; @$(VARIANTS) $(MAKE) test-lab ## [50 min, go, lab] test-lab with all routers and faults
 test-variants-real: ; @$(VARIANTS) $(MAKE) -k envtest test-nodes test-kubernetes ## [50 min, go, nodes] all variants, and the whole contract, on a real API server and real nodes

@@ -2,7 +2,6 @@
 
 import re
 import shutil
-import subprocess
 from contextlib import ExitStack
 from functools import partial
 
@@ -42,13 +41,9 @@ def test_make_test_passes_with_its_lab(workstation):
     assert "left out" not in output
 
 
-def test_make_test_all_leaves_nothing_out(workstation):
-    """It tests the last commit: the tests of older speakers need the history."""
-    shutil.rmtree(workstation.clone)
-    subprocess.run(["git", "clone", "--quiet", REPOSITORY, workstation.clone], check=True)
-    shutil.copytree(FOLDER, workstation.clone / "build/manifests")
-    workstation.add_go()
-    assert "== left out" not in workstation.type(readme("make test-all"))
+def test_make_setup_finds_the_packages_of_all_tests(workstation):
+    """CI runs these tests on a fresh machine, so they are not repeated here."""
+    assert installed(workstation.type("make setup")) > FOR_A_LAB
 
 
 def test_the_command_installs_beside_an_externally_managed_python(workstation):

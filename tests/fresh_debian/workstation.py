@@ -71,14 +71,6 @@ class Workstation:
     def clone(self) -> Path:
         return self.root / _CLONE
 
-    def add_go(self) -> None:
-        """Add this machine's Go, since Debian's is too old, and its micromamba if it has one."""
-        go = subprocess.check_output(["go", "env", "GOROOT"], text=True).strip()
-        shutil.copytree(go, self.root / "usr/local/go")
-        (self.root / "usr/local/bin/go").symlink_to("../go/bin/go")
-        if micromamba := shutil.which("micromamba"):
-            shutil.copy(micromamba, self.root / "usr/local/bin")
-
     def type(self, command: str) -> str:
         """Run a command as root in the clone, and return all its output. It must succeed."""
         proxies = {name: os.environ[name] for name in _PROXIES if name in os.environ}

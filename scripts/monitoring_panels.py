@@ -5,6 +5,8 @@
 
 from typing import Final, NamedTuple
 
+from monitoring_queries import CLAIMS, growth
+
 
 class Graph(NamedTuple):
     """Values over time. `queries` maps the legend to the expression."""
@@ -24,7 +26,22 @@ class Table(NamedTuple):
     columns: dict[str, str]
 
 
+def _rate(counter: str, *, labels: str) -> str:
+    return f"{growth(counter, '300s', labels=labels)} / 300"
+
+
 _FAILOVER: Final = "ferrolb_layer2_failover_seconds"
+
+_FURTHER_NODES: Final = (
+    "count by (ip) (count by (ip, node)"
+    ' (max_over_time(metallb_speaker_announced{protocol="layer2"}[5m]))) - 1'
+)
+"""Shows a single move. The counters cannot tell a takeover from a new Service."""
+
+_COUNTED_MOVES: Final = (
+    f"floor(sum by (ip) {growth('ferrolb_layer2_address_moves_total', '5m', labels='ip')} / 2)"
+)
+"""Shows moves back and forth, also between two scrapes. Each is a departure and an arrival."""
 
 PANELS: Final[tuple[Graph | Table, ...]] = (
     Table(
@@ -61,8 +78,8 @@ PANELS: Final[tuple[Graph | Table, ...]] = (
     ),
     Graph(
         "What moved?",
-        "Arrivals at a node and departures from it in 5 minutes, for the 20 busiest addresses.",
-        {"{{ip}}": "topk(20, sum by (ip) (increase(ferrolb_layer2_address_moves_total[5m])) > 0)"},
+        "Estimated moves between nodes in 5 minutes, for the 20 busiest addresses.",
+        {"{{ip}}": f"topk(20, {_COUNTED_MOVES} > 1 or {_FURTHER_NODES} > 0)"},
     ),
     Graph(
         "How long did no node answer?",
@@ -78,14 +95,14 @@ PANELS: Final[tuple[Graph | Table, ...]] = (
         "Are ARP and NDP requests answered?",
         "Frames per second. The two lines should be equal.",
         {
-            "requests": "sum(rate(metallb_layer2_requests_received[5m]))",
-            "responses": "sum(rate(metallb_layer2_responses_sent[5m]))",
+            "requests": f"sum({_rate('metallb_layer2_requests_received', labels='ip')})",
+            "responses": f"sum({_rate('metallb_layer2_responses_sent', labels='ip')})",
         },
     ),
     Graph(
         "Which addresses does another host claim?",
         "Claims in 5 minutes. The Service's events name the host's MAC address.",
-        {"{{ip}}": "topk(20, sum by (ip) (increase(ferrolb_layer2_claims_total[5m])) > 0)"},
+        {"{{ip}}": f"topk(20, sum by (ip) {CLAIMS} > 0)"},
     ),
     Table(
         "Which BGP sessions are down?",
@@ -106,7 +123,7 @@ PANELS: Final[tuple[Graph | Table, ...]] = (
         "Writes to the API server per second. Only the outcome `error` is a fault.",
         {
             "{{resource}}: {{outcome}}": "sum by (resource, outcome)"
-            " (rate(ferrolb_api_writes_total[5m]))"
+            f" ({_rate('ferrolb_api_writes_total', labels='resource, outcome')})"
         },
     ),
     Graph(

@@ -7,6 +7,10 @@ report the same pools, hence `max` over their gauges.
 
 from typing import Any, Final, NamedTuple
 
+from monitoring_queries import CLAIMS, growth
+
+_MOVES: Final = growth("ferrolb_layer2_address_moves_total", "1h", labels="ip")
+
 
 class Alert(NamedTuple):
     """One rule. `lasting` is Prometheus' `for`."""
@@ -129,7 +133,7 @@ ALERTS: Final = (
         "FerroLBAddressClaimed",
         "warning",
         "6m",  # longer than the window, so that one claim at a failover raises no alert
-        "sum by (namespace, ip) (increase(ferrolb_layer2_claims_total[5m])) > 0",
+        f"sum by (namespace, ip) {CLAIMS} > 0",
         "Another host uses the address of a Service.",
         "Another host keeps claiming {{ $labels.ip }}. The Service's events name its MAC address.",
     ),
@@ -139,8 +143,7 @@ ALERTS: Final = (
         "0m",
         # An address that follows its Pod through a patch night passes each node once, and may
         # return to it. That counts 3 there, and a little more by Prometheus' extrapolation.
-        "sum by (namespace, ip) (increase(ferrolb_layer2_address_moves_total[1h])) > 10"
-        " and max by (namespace, ip) (increase(ferrolb_layer2_address_moves_total[1h])) > 3.5",
+        f"sum by (namespace, ip) {_MOVES} > 10 and max by (namespace, ip) {_MOVES} > 3.5",
         "An address keeps moving between nodes.",
         "{{ $labels.ip }} moved more than five times in an hour. "
         "Look for restarting speakers or endpoints, and for unstable links.",

@@ -99,7 +99,7 @@ groups:
       summary: Several nodes answer for one address.
       description: '{{ $value }} nodes answer for {{ $labels.ip }}. Check that the speakers reach each other.'
   - alert: FerroLBAddressClaimed
-    expr: sum by (namespace, ip) (increase(ferrolb_layer2_claims_total[5m])) > 0
+    expr: sum by (namespace, ip) ((ferrolb_layer2_claims_total unless ferrolb_layer2_claims_total offset 5m and count_over_time(ferrolb_layer2_claims_total[5m]) < ignoring (ip) group_left count_over_time(metallb_k8s_client_config_loaded_bool[5m]) unless increase(ferrolb_layer2_claims_total[5m]) > ferrolb_layer2_claims_total) or increase(ferrolb_layer2_claims_total[5m])) > 0
     for: 6m
     labels:
       severity: warning
@@ -107,7 +107,7 @@ groups:
       summary: Another host uses the address of a Service.
       description: Another host keeps claiming {{ $labels.ip }}. The Service's events name its MAC address.
   - alert: FerroLBAddressFlaps
-    expr: sum by (namespace, ip) (increase(ferrolb_layer2_address_moves_total[1h])) > 10 and max by (namespace, ip) (increase(ferrolb_layer2_address_moves_total[1h])) > 3.5
+    expr: sum by (namespace, ip) ((ferrolb_layer2_address_moves_total unless ferrolb_layer2_address_moves_total offset 1h and count_over_time(ferrolb_layer2_address_moves_total[1h]) < ignoring (ip) group_left count_over_time(metallb_k8s_client_config_loaded_bool[1h]) unless increase(ferrolb_layer2_address_moves_total[1h]) > ferrolb_layer2_address_moves_total) or increase(ferrolb_layer2_address_moves_total[1h])) > 10 and max by (namespace, ip) ((ferrolb_layer2_address_moves_total unless ferrolb_layer2_address_moves_total offset 1h and count_over_time(ferrolb_layer2_address_moves_total[1h]) < ignoring (ip) group_left count_over_time(metallb_k8s_client_config_loaded_bool[1h]) unless increase(ferrolb_layer2_address_moves_total[1h]) > ferrolb_layer2_address_moves_total) or increase(ferrolb_layer2_address_moves_total[1h])) > 3.5
     for: 0m
     labels:
       severity: warning

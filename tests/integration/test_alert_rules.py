@@ -1,5 +1,6 @@
-"""The alerting rules as shipped, judged by promtool on made-up series, one sample a minute."""
+"""Alerts and panels as shipped, judged by promtool on made-up series, one sample a minute."""
 
+import json
 import shutil
 import subprocess
 
@@ -27,7 +28,14 @@ def announced(node="n1", service="web", protocol="layer2"):
     return f"metallb_speaker_announced{{{labels}}}"
 
 
+def on(pod, series):
+    return series.replace("}", f',pod="{pod}"}}')
+
+
+SCRAPED = {f'metallb_k8s_client_config_loaded_bool{{pod="n{n}"}}': "1x20" for n in range(1, 8)}
+
 HEALTHY = {
+    **SCRAPED,
     LEADER: "1x20",
     'ferrolb_leader{pod="c2"}': "0x20",
     IN_USE: "1x20",
@@ -68,6 +76,9 @@ FAULTS = [
     ("FerroLBVipDegraded", {'ferrolb_vip_ready{ip="a"}': "0x20"}),
     ("FerroLBVipDegraded", {'ferrolb_vip_absent_peers{ip="a"}': "1x20"}),
     ("FerroLBWritesFail", {ERRORS: "0+1x20"}),
+    ("FerroLBWritesFail", {on("n1", ERRORS): "_x5 1+1x15"}),
+    ("FerroLBAddressClaimed", {on("n1", CLAIMS): "_x5 1x3 2x11"}),
+    ("FerroLBAddressFlaps", {on(pod, MOVES): "_x5 2 4x14" for pod in ("n1", "n2", "n3")}),
 ]
 
 HARMLESS = {
@@ -84,6 +95,11 @@ HARMLESS = {
     "a Pod is evicted from node to node": {
         MOVES.replace("}", f',pod="n{n}"}}'): f"0x{2 * n} 1 1 2x{18 - 2 * n}" for n in range(1, 8)
     },
+    "a Pod is evicted to nodes that never had the address": {
+        on(f"n{n}", MOVES): f"_x{2 * n} 1 1 2x{18 - 2 * n}" for n in range(1, 8)
+    },
+    "one claim at a takeover": {on("n1", CLAIMS): "_x5 1x15"},
+    "Prometheus starts late": {on("n1", CLAIMS): "50x20", on("n1", MOVES): "51x20"},
     "API servers reboot in turn": {ERRORS: "0 1x3 2x3 3x3 4x7"},
     "control-plane nodes reboot in turn": {
         'ferrolb_vip_absent_peers{pod="n3"}': "0 1 1 1 0 1 1 1 0x12",
@@ -106,6 +122,10 @@ def assert_fired(folder, changes, *alerts):
         "eval_time": "20m",
         "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in alerts],
     }
+    assert_result(folder, changes, check)
+
+
+def assert_result(folder, changes, check):
     series = [{"series": name, "values": values} for name, values in (HEALTHY | changes).items()]
     case = {"interval": "1m", "input_series": series, "promql_expr_test": [check]}
     whole = {"rule_files": [str(MONITORING / "rules.yaml")], "tests": [case]}
@@ -129,3 +149,43 @@ def test_a_fault_raises_its_alert_and_no_other(tmp_path, alert, changes):
 @pytest.mark.parametrize("name", HARMLESS)
 def test_normal_operation_raises_no_alert(tmp_path, name):
     assert_fired(tmp_path, HARMLESS[name])
+
+
+NEW, GONE = "_x18 1x2", "1x17 stale"
+"""Series that begin or end two minutes before the panel is read."""
+ARRIVAL = {announced("n2"): NEW, on("n2", MOVES): NEW}
+ONE_IN_5_MINUTES = 1 / 300
+
+PANELS = {
+    "a node dies": ("moved", {announced(): GONE, on("n1", MOVES): GONE, **ARRIVAL}, 1),
+    "there and back": ("moved", {on("n1", MOVES): "1x17 3x2", on("n2", MOVES): "_x18 2x2"}, 2),
+    "new Service": ("moved", {announced(): "_", **ARRIVAL}, 0),
+    "deleted Service": ("moved", {announced(): GONE, on("n1", MOVES): "1x17 2x2"}, 0),
+    "second Service of an address": ("moved", {announced(service="dns"): NEW}, 0),
+    "first claim": ("claim", {on("n1", CLAIMS): NEW}, 1),
+    "old claim": ("claim", {on("n1", CLAIMS): "_x5 1x15"}, 0),
+    "old claim, failed scrapes": (
+        "claim",
+        dict.fromkeys((on("n1", CLAIMS), *SCRAPED), "1x9 stale _x7 1x2"),
+        0,
+    ),
+    "first failed write": ("writes", {on("n1", ERRORS): NEW}, ONE_IN_5_MINUTES),
+    "first request": (
+        "ARP",
+        {'metallb_layer2_requests_received{ip="a",pod="n1"}': NEW},
+        ONE_IN_5_MINUTES,
+    ),
+}
+
+
+@pytest.mark.parametrize("name", PANELS)
+def test_a_panel_shows_a_first_event_and_invents_none(tmp_path, name):
+    title, changes, value = PANELS[name]
+    board = json.loads((MONITORING / "dashboard.json").read_text())
+    [panel] = (panel for panel in board["panels"] if title in panel["title"])
+    check = {
+        "expr": f"sum({panel['targets'][0]['expr']})",
+        "eval_time": "20m",
+        "exp_samples": [{"labels": "{}", "value": value}] if value else [],
+    }
+    assert_result(tmp_path, changes, check)

@@ -234,11 +234,11 @@ data:
         {
           "id": 6,
           "title": "What moved?",
-          "description": "Arrivals at a node and departures from it in 5 minutes, for the 20 busiest addresses.",
+          "description": "Estimated moves between nodes in 5 minutes, for the 20 busiest addresses.",
           "targets": [
             {
               "refId": "A",
-              "expr": "topk(20, sum by (ip) (increase(ferrolb_layer2_address_moves_total[5m])) > 0)",
+              "expr": "topk(20, floor(sum by (ip) ((ferrolb_layer2_address_moves_total unless ferrolb_layer2_address_moves_total offset 5m and count_over_time(ferrolb_layer2_address_moves_total[5m]) < ignoring (ip) group_left count_over_time(metallb_k8s_client_config_loaded_bool[5m]) unless increase(ferrolb_layer2_address_moves_total[5m]) > ferrolb_layer2_address_moves_total) or increase(ferrolb_layer2_address_moves_total[5m])) / 2) > 1 or count by (ip) (count by (ip, node) (max_over_time(metallb_speaker_announced{protocol=\"layer2\"}[5m]))) - 1 > 0)",
               "legendFormat": "{{ip}}"
             }
           ],
@@ -303,12 +303,12 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "sum(rate(metallb_layer2_requests_received[5m]))",
+              "expr": "sum(((metallb_layer2_requests_received unless metallb_layer2_requests_received offset 300s and count_over_time(metallb_layer2_requests_received[300s]) < ignoring (ip) group_left count_over_time(metallb_k8s_client_config_loaded_bool[300s]) unless increase(metallb_layer2_requests_received[300s]) > metallb_layer2_requests_received) or increase(metallb_layer2_requests_received[300s])) / 300)",
               "legendFormat": "requests"
             },
             {
               "refId": "B",
-              "expr": "sum(rate(metallb_layer2_responses_sent[5m]))",
+              "expr": "sum(((metallb_layer2_responses_sent unless metallb_layer2_responses_sent offset 300s and count_over_time(metallb_layer2_responses_sent[300s]) < ignoring (ip) group_left count_over_time(metallb_k8s_client_config_loaded_bool[300s]) unless increase(metallb_layer2_responses_sent[300s]) > metallb_layer2_responses_sent) or increase(metallb_layer2_responses_sent[300s])) / 300)",
               "legendFormat": "responses"
             }
           ],
@@ -338,7 +338,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "topk(20, sum by (ip) (increase(ferrolb_layer2_claims_total[5m])) > 0)",
+              "expr": "topk(20, sum by (ip) ((ferrolb_layer2_claims_total unless ferrolb_layer2_claims_total offset 5m and count_over_time(ferrolb_layer2_claims_total[5m]) < ignoring (ip) group_left count_over_time(metallb_k8s_client_config_loaded_bool[5m]) unless increase(ferrolb_layer2_claims_total[5m]) > ferrolb_layer2_claims_total) or increase(ferrolb_layer2_claims_total[5m])) > 0)",
               "legendFormat": "{{ip}}"
             }
           ],
@@ -454,7 +454,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "sum by (resource, outcome) (rate(ferrolb_api_writes_total[5m]))",
+              "expr": "sum by (resource, outcome) (((ferrolb_api_writes_total unless ferrolb_api_writes_total offset 300s and count_over_time(ferrolb_api_writes_total[300s]) < ignoring (resource, outcome) group_left count_over_time(metallb_k8s_client_config_loaded_bool[300s]) unless increase(ferrolb_api_writes_total[300s]) > ferrolb_api_writes_total) or increase(ferrolb_api_writes_total[300s])) / 300)",
               "legendFormat": "{{resource}}: {{outcome}}"
             }
           ],

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -256,10 +257,15 @@ def _programs(
 ) -> tuple[str, JsonObject]:
     absent = "Pods not known" if "Pod" in decisions.snapshot.unread else "no Pod"
     line = f"{sum(ready)} of {len(ready)} ready" if ready else absent
-    if known := sorted(set(versions) - {""}):
+    if known := sorted(set(versions) - {""}, key=_version_order):
         product = "MetalLB " if decisions.snapshot.installation.is_metallb else ""
         line += f", {product}{name_some(known)}"
     return line, {"pods": len(ready), "ready": sum(ready), "versions": [*known]}
+
+
+def _version_order(version: str) -> tuple[list[int], str]:
+    """Return a sort key by which 0.9 precedes 0.10."""
+    return [int(number) for number in re.findall(r"[0-9]{1,9}", version)], version
 
 
 def _tag(pod: ProgramPod) -> str:

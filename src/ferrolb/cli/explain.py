@@ -62,7 +62,7 @@ Exit status: 0 if no fault was found, 1 if something is wrong, 2 if the result i
     "words", nargs=-1, metavar="[service|address|pool|node|peer] NAME", shell_complete=_complete
 )
 @click.option(
-    "--connect", is_flag=True, help="Open a TCP connection from here to the Service's ports."
+    "--connect", is_flag=True, help="Open TCP connections from here to the Service's ports."
 )
 @click.option(
     "--ignore", multiple=True, metavar="CODE", help="Leave out a Service's remarks with this code."

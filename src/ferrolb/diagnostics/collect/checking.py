@@ -97,7 +97,7 @@ async def ask_status(
     decisions = Decisions(survey.snapshot())
     explains = needs_explanations(decisions)
     has_doubts = silent_nodes(decisions) or Examination(decisions).probes.suspects
-    if explains or has_doubts or reply_path_needs_endpoints(decisions):
+    if connects or explains or has_doubts or reply_path_needs_endpoints(decisions):
         await survey.read_endpoints()
     await read_programs(survey)
     # counting the pools' addresses from all Services is the slowest step; their status has the sums
@@ -108,7 +108,9 @@ async def ask_status(
     connections = None
     if connects:
         insider = place_in_cluster(decisions.snapshot)
-        connections = await connect_to_each(census.reachable(), progress, insider=insider)
+        connections = await connect_to_each(
+            census.reachable(), progress, insider=insider, replicated=decisions.snapshot.replicated
+        )
     return cluster_status(decisions, ignore=ignore, census=census, connections=connections)
 
 

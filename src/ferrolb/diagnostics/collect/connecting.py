@@ -19,15 +19,24 @@ from ferrolb.model import array_at, text_at
 from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Collection, Iterable, Sequence
 
     from ferrolb.model import IPAddress, Service, ServiceKey
 
 _TIMEOUT_S: Final = 3.0
 """The time limit for the answer to a SYN or a FIN: enough for one lost packet."""
 
-_MAX_CONNECTIONS: Final = 16
-"""The most connections that `connect_to` tries; thousands would be a port scan."""
+_MAX_PORTS: Final = 16
+"""The most ports that `connect_to` tries; thousands would be a port scan."""
+
+_TRIES: Final = 10
+"""Connections to a port with several endpoints. They miss one bad Pod of three in 2 % of the runs.
+
+A single endpoint gets one, since some servers penalise connections without data.
+"""
+
+_PATIENCE_S: Final = 0.1
+"""How long `connect_to` lets a connection delay the next, so that time limits do not add up."""
 
 AT_ONCE: Final = 64
 """The most test connections that `ferrolb status` has open at a time.
@@ -47,11 +56,16 @@ _POLL_S: Final = 0.05
 
 
 async def connect_to_each(
-    services: Iterable[Service], progress: Callable[[int, int], None], *, insider: str = ""
+    services: Iterable[Service],
+    progress: Callable[[int, int], None],
+    *,
+    insider: str = "",
+    replicated: Collection[ServiceKey] = (),
 ) -> dict[ServiceKey, Connection]:
     """Try the first TCP port of each Service, at the first address to which there is a route.
 
     `progress` gets the number of finished attempts and of all, at the start and after each.
+    The Services in `replicated` get several connections, one at a time.
     """
     targets = {
         service.key: (ips, ports[0])
@@ -65,7 +79,8 @@ async def connect_to_each(
     async def work() -> None:
         for key, (ips, port) in waiting:
             routed = next((ip for ip in ips if source_for(ip, port)), ips[0])
-            results[key] = await _connect(routed, port, insider=insider)
+            tries = _TRIES if key in replicated else 1
+            results[key] = await _try_port(routed, port, tries=tries, insider=insider)
             progress(len(results), len(targets))
 
     progress(0, len(targets))
@@ -73,17 +88,52 @@ async def connect_to_each(
     return {key: results[key] for key in targets}
 
 
-async def connect_to(services: Iterable[Service], *, insider: str = "") -> list[Connection]:
-    """Test TCP connections to the Services' addresses and ports, up to `_MAX_CONNECTIONS`."""
+async def connect_to(
+    services: Iterable[Service], *, insider: str = "", replicated: Collection[ServiceKey] = ()
+) -> list[Connection]:
+    """Test TCP connections to the Services' addresses and ports, up to `_MAX_PORTS`.
+
+    The Services in `replicated` get several connections to each port.
+    """
     targets = [
-        (ip, port.port)
+        (ip, port.port, _TRIES if service.key in replicated else 1)
         for service in services
         for port in service.ports
         if port.protocol == "TCP"
         for ip in addresses_of(service)
     ]
-    attempts = (_connect(*target, insider=insider) for target in targets[:_MAX_CONNECTIONS])
+    attempts = (
+        _try_port(ip, port, tries=tries, insider=insider, patience_s=_PATIENCE_S)
+        for ip, port, tries in targets[:_MAX_PORTS]
+    )
     return [await _with_neighbour(connection) for connection in await asyncio.gather(*attempts)]
+
+
+async def _try_port(
+    ip: IPAddress, port: int, *, tries: int, insider: str, patience_s: float | None = None
+) -> Connection:
+    """Make up to `tries` connections, and begin none after `_TIMEOUT_S`.
+
+    Each begins when the previous one has ended, or has taken `patience_s`.
+    """
+    loop = asyncio.get_running_loop()
+    deadline = loop.time() + _TIMEOUT_S
+    attempts = []
+    async with asyncio.TaskGroup() as group:
+        for _ in range(tries):
+            attempt = group.create_task(_connect(ip, port, insider=insider))
+            attempts.append(attempt)
+            await asyncio.wait([attempt], timeout=patience_s)
+            if loop.time() >= deadline:
+                break
+    return _summary([attempt.result() for attempt in attempts])
+
+
+def _summary(connections: Sequence[Connection]) -> Connection:
+    """Return the first of the worst connections to one port, with the counts of all."""
+    worst = max(connections, key=lambda each: (bool(each.error), each.symptom is not Symptom.NONE))
+    successes = sum(not each.error for each in connections)
+    return replace(worst, tries=len(connections), successes=successes)
 
 
 async def _with_neighbour(connection: Connection) -> Connection:

@@ -211,9 +211,13 @@ class Explainer:
         lb_class = next((service.load_balancer_class or "" for service in services), "")
         await survey.read_configuration(lb_class=lb_class)
         survey.require_installation()
+        await asyncio.gather(*map(survey.read_endpoints, keys))
         connections = []
         if self._connects:
-            connections = await connect_to(services, insider=place_in_cluster(survey.snapshot()))
+            snapshot = survey.snapshot()
+            connections = await connect_to(
+                services, insider=place_in_cluster(snapshot), replicated=snapshot.replicated
+            )
         if any(connection.error for connection in connections):
             await survey.read_configuration(lb_class=lb_class)  # speakers may have seen the attempt
         await asyncio.gather(
@@ -223,7 +227,6 @@ class Explainer:
                 read(key)
                 for key in keys
                 for read in (
-                    survey.read_endpoints,
                     survey.read_backends,
                     survey.read_announcements,
                     survey.read_events,

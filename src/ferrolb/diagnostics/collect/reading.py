@@ -303,8 +303,10 @@ class Survey:
             owner: frozenset(one.version for one in own_slices if one.version and one.has_usable)
             for owner, own_slices in slices.items()
         }
+        replicated = {owner for owner, own_slices in slices.items() if _has_several(own_slices)}
         self._snapshot = replace(
             self._snapshot,
+            replicated=self._snapshot.replicated.difference(slices) | replicated,
             endpoints={**self._snapshot.endpoints, **found},
             endpoint_samples={**self._snapshot.endpoint_samples, **samples},
             endpoint_versions={**self._snapshot.endpoint_versions, **versions},
@@ -445,6 +447,12 @@ class Survey:
             except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
                 self._unread[resource.kind] = f"one of the {resource.plural} is malformed: {error}"
         return found
+
+
+def _has_several(slices: list[kube.EndpointSliceObject]) -> bool:
+    """Return whether a Service has several usable endpoints of one IP family."""
+    versions = [one.version for one in slices if one.has_usable]
+    return any(one.has_several for one in slices) or len(versions) > len(set(versions))
 
 
 def _slices_of(key: ServiceKey) -> Query:

@@ -10,10 +10,11 @@ from ferrolb.decisions.config import read_used_addresses
 from ferrolb.diagnostics.explain.catalogue import Finding, of_answers, of_services
 from ferrolb.diagnostics.explain.configuration import invalid_pool
 from ferrolb.diagnostics.explain.finding import answer_of
+from ferrolb.diagnostics.explain.ports import SHARED, port_list
 from ferrolb.diagnostics.explain.segment import unannounced_external_ip
 from ferrolb.diagnostics.explain.service_answer import explain_service
 from ferrolb.diagnostics.report import Answer, Cause, Severity
-from ferrolb.model import IPAddress, Pool, Port, ServiceKey, is_buggy
+from ferrolb.model import IPAddress, Pool, Port, Service, ServiceKey, is_buggy
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -66,8 +67,15 @@ def explain_address(
             _unused_address_finding(decisions, ip), snapshot, f"No LoadBalancer Service has {ip}:"
         )
     first = answers.pop(min(answers, key=lambda key: _soundness(answers[key])))
-    others = (Cause("also", answer.verdict, answer.code) for answer in answers.values())
-    return replace(first, causes=(*first.causes, *others))
+    others = [_sharer_line(snapshot.services[key], answer) for key, answer in answers.items()]
+    # these lines say more than the one about sharers, and take its place
+    subjects = [cause.subject for cause in first.causes]
+    place = subjects.index(SHARED) if SHARED in subjects else len(subjects)
+    return replace(first, causes=(*first.causes[:place], *others, *first.causes[place + 1 :]))
+
+
+def _sharer_line(service: Service, answer: Answer) -> Cause:
+    return Cause("also", f"on {port_list(service.ports)}, {answer.verdict}", answer.code)
 
 
 def _soundness(answer: Answer) -> tuple[bool, bool]:

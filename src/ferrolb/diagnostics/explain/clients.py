@@ -36,7 +36,7 @@ class Symptom(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Connection:
-    """The result of one TCP connection from the user's machine."""
+    """The result of a TCP connection from the user's machine; of several to one port, the worst."""
 
     ip: IPAddress
     port: int
@@ -49,6 +49,14 @@ class Connection:
     """After a failure, to which host on its link this machine has sent the request, if known."""
     insider: str = ""
     """What this machine is, such as "node n1", if a service proxy handles its own connections."""
+    tries: int = 1
+    successes: int = 0
+    """How many of several tries had no error."""
+
+    @property
+    def is_intermittent(self) -> bool:
+        """Whether some tries have failed, and others have not."""
+        return bool(self.error and self.successes)
 
     @property
     def is_proof(self) -> bool:
@@ -56,13 +64,19 @@ class Connection:
         return not (self.error or self.insider) and self.symptom is Symptom.NONE
 
     def describe(self) -> str:
-        """Return a phrase such as "port 80 of 192.0.2.1 connected in 1.2 ms"."""
+        """Return a phrase such as "TCP port 80 of 192.0.2.1 connected in 1.2 ms"."""
         result = f"connected in {self.took_s * 1000:.1f} ms"
-        if self.error:
-            result = f"does not connect: {self.error}"
+        count = f"{self.successes} of {self.tries} times"
+        if self.is_intermittent:
+            result = f"connected only {count}; otherwise: {self.error}"
+        elif self.error:
+            tries = f" ({self.tries} tries)" if self.tries > 1 else ""
+            result = f"does not connect: {self.error}{tries}"
         elif self.symptom is Symptom.UNCONFIRMED:
             result = "answered the SYN, but did not confirm the connection"
-        return f"port {self.port} of {self.ip} {result}"
+        elif self.tries > 1:
+            result += f", {count}"
+        return f"TCP port {self.port} of {self.ip} {result}"
 
 
 def is_proven(connections: Sequence[Connection]) -> bool:
@@ -113,7 +127,7 @@ def _source_range_findings(service: Service, failed: Connection | None) -> Itera
     ranges = [prefix for prefix in prefixes.values() if prefix]
     is_limited = bool(ranges) and all(prefix.prefixlen for prefix in ranges)
     own = [prefix for prefix in ranges if failed and prefix.version == failed.ip.version]
-    if failed and own and all(prefix.prefixlen for prefix in own):
+    if failed and not failed.is_intermittent and own and all(prefix.prefixlen for prefix in own):
         source = failed.source
         if source is None or any(source in prefix for prefix in own):
             yield of_services.MAYBE_OUTSIDE_SOURCE_RANGES(

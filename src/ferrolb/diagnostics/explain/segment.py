@@ -270,7 +270,7 @@ def unannounced_external_ip(
 
 
 def questions(facts: NodeFacts, ips: Sequence[IPAddress]) -> Iterator[Cause]:
-    """Yield a line for each address on how many ARP or NDP requests the node got for it."""
+    """Yield a line for each address on whether the node got ARP or NDP requests for it."""
     for ip in ips:
         protocol = "ARP" if ip.version == 4 else "NDP"
         since = time_of(facts.started)
@@ -280,10 +280,10 @@ def questions(facts: NodeFacts, ips: Sequence[IPAddress]) -> Iterator[Cause]:
                 protocol, f"not known: {facts.node} has too many addresses to report each{outside}"
             )
             continue
-        text = (
-            f"asked at least {count_of(found.asked, 'time')} since {since}, "
-            f"{'and answered' if found.answered else 'never answered'}"
-        )
+        outcome = "but never answered"
+        if found.answered:
+            outcome = "and answered; this alone does not show that a client asked or got the reply"
+        text = f"{facts.node} was asked since {since}, {outcome}"
         yield Cause(
             protocol, text if found.asked else f"no host has asked {facts.node} since {since}"
         )

@@ -12,6 +12,7 @@ from ferrolb.diagnostics.explain.checks.replies import is_ping_wanted
 from ferrolb.diagnostics.explain.clients import is_proven
 from ferrolb.diagnostics.explain.finding import answer_of, not_found
 from ferrolb.diagnostics.explain.pending import can_decide
+from ferrolb.diagnostics.explain.ports import port_lines
 from ferrolb.diagnostics.explain.service import diagnose
 from ferrolb.diagnostics.explain.steps import Result, steps_line
 from ferrolb.diagnostics.report import Cause, Severity, name_some
@@ -57,8 +58,10 @@ def explain_service(
     causes = [finding.as_cause() for finding in findings if finding is not first]
     if first and _announcers(found):
         causes.append(Cause("announced", _announcers(found)))
-    causes += [Cause("from here", connection.describe()) for connection in connections]
-    causes += [cause for announcement in found.ways for cause in announcement.causes]
+    seen = [Cause("from here", connection.describe()) for connection in connections]
+    seen += [cause for announcement in found.ways for cause in announcement.causes]
+    ports = [*port_lines(decisions.snapshot, found.service)] if found.ways else []
+    causes += [*seen, *ports] if first else [*ports, *seen]
     if steps and (decisions.facts or first) and not is_proven(connections):
         has_failure = any(step.result is Result.FAILS for step in steps)
         is_subject = first is not None and first.code in _ABOUT_STEPS
@@ -72,6 +75,7 @@ def explain_service(
     details: JsonObject = {
         "service": str(key),
         "addresses": [*found.addresses],
+        "ports": [str(port) for port in found.service.ports],
         "nodes": [*found.nodes],
         "layer2": {
             ip: [*nodes] for announcement in found.ways for ip, nodes in announcement.places.items()

@@ -18,7 +18,7 @@ from ferrolb.diagnostics.explain.steps import (
     Stage,
     Step,
 )
-from ferrolb.diagnostics.report import Severity
+from ferrolb.diagnostics.report import Severity, command
 from ferrolb.model import Endpoints
 
 if TYPE_CHECKING:
@@ -73,6 +73,7 @@ class Trace:
         self._connections = [each for each in connections if each.ip == ip]
         self.failure = next((each for each in self._connections if each.error), None)
         self._symptom = self.failure.symptom if self.failure else Symptom.NONE
+        self._is_intermittent = self.failure is not None and self.failure.is_intermittent
         self._client = self.failure if self.failure and not self.failure.insider else None
         """The failed connection, if it has taken a client's way."""
         self._owners = {node for way in ways for node in way.places.get(str(ip), ())}
@@ -116,12 +117,17 @@ class Trace:
         suspects = "the way of the reply, or a firewall or policy that drops only clients"
         if self._results[Stage.ARRIVAL] is not Result.OK:
             suspects = f"the route from here, {suspects}"
+        key = self._service.key
         values = {
             "result": self.failure.describe(),
             "insider": self.failure.insider,
             "mac": self.failure.mac,
             "probes": remark.text if remark else "",
             "suspects": suspects,
+            "fix": command(
+                *("kubectl", "describe", "endpointslices", "-n", key.namespace),
+                *("-l", f"kubernetes.io/service-name={key.name}"),
+            ),
         }
         return (self._arrival_fault or self._later_fault()).with_values(self._values() | values)
 
@@ -134,7 +140,7 @@ class Trace:
             return True
         if self.broken is not None:
             return self.broken in stages
-        if self._client is None or self._symptom is Symptom.REFUSED:
+        if self._client is None or self._symptom is Symptom.REFUSED or self._is_intermittent:
             return Stage.POD in stages
         if finding.entry is of_services.TARGET_PORT_NOT_DECLARED:
             return not self.probes.answering
@@ -167,21 +173,23 @@ class Trace:
             return Result.FAILS
         if any(not (each.error or each.insider) for each in self._connections):
             return Result.OK
-        if self._client:  # the counters may be from other clients, and from long ago
-            return Result.OK if self._is_announcer_mac(self._client.mac) else Result.UNKNOWN
-        counts = (facts.questions_for(self._ip) for facts in self._facts)
-        return Result.OK if any(each and each.answered for each in counts) else Result.UNKNOWN
+        if self._client and (self._is_intermittent or self._is_announcer_mac(self._client.mac)):
+            return Result.OK
+        # the speakers' counters prove nothing: a node may have asked, or the reply may be lost
+        return Result.UNKNOWN
 
     def _node_result(self) -> Result:
         probes = self.probes
         if probes.silent and probes.controls:
             return self._silence_result()
+        if self._is_intermittent:  # the way to one Pod may be broken, while probes reach the others
+            return Result.UNKNOWN
         return Result.OK if probes.forwarding.issuperset(self.nodes) else Result.UNKNOWN
 
     def _pod_result(self) -> Result:
         is_refused = self._symptom is Symptom.REFUSED
         if self.probes.answering:
-            return Result.UNKNOWN if is_refused else Result.OK
+            return Result.UNKNOWN if is_refused or self._is_intermittent else Result.OK
         if self._connections and self.failure is None:
             return Result.OK
         if is_refused:
@@ -202,7 +210,7 @@ class Trace:
     def _arrival_fault(self) -> Entry | None:
         """What shows that a client's request has not been sent to an announcing node."""
         client = self._client
-        if client is None:
+        if client is None or client.is_intermittent:
             return None
         # a node without routes to the Pods reports the same as a router
         is_unrouted = client.symptom is Symptom.NO_ROUTE and not self.probes.silent
@@ -220,6 +228,8 @@ class Trace:
         )
 
     def _later_fault(self) -> Entry:
+        if self._is_intermittent and self.broken not in {Stage.NODE, Stage.REPLY}:
+            return of_requests.INTERMITTENT
         if self._symptom is Symptom.REFUSED and self.broken is not Stage.NODE:
             return of_requests.REFUSED
         if self.broken is Stage.REPLY:
@@ -253,5 +263,5 @@ class Trace:
             "hosts": " or ".join(f"host {host}" for host in (ip, *pods[:_MAX_HOSTS])),
             "protocol": self._protocol,
             "resolution": f"arp host {ip}" if ip.version == 4 else "icmp6",
-            "family": "ip" if ip.version == 4 else "ipv6",
+            "family": f"ipv{ip.version}",
         }

@@ -64,6 +64,8 @@ class Snapshot:
     """Addresses of each Service's usable endpoints, at least one on each of its nodes."""
     endpoint_versions: Mapping[ServiceKey, frozenset[int]] = field(default_factory=dict)
     """The IP versions of each Service's usable endpoints."""
+    replicated: frozenset[ServiceKey] = frozenset()
+    """The Services with several usable endpoints of one IP family."""
     backends: Mapping[ServiceKey, Backends] = field(default_factory=dict)
     """The Pods and NetworkPolicies of the Services that were asked about by name or address."""
     marked: Mapping[ServiceKey, Sequence[MarkedPod]] = field(default_factory=dict)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ferrolb.diagnostics.explain.catalogue.entry import Entry, Kind
+from ferrolb.diagnostics.explain.catalogue.entry import Entry, Kind, Run
 from ferrolb.diagnostics.explain.catalogue.of_services import NOT_CONNECTED
 from ferrolb.diagnostics.report import Severity
 
@@ -12,7 +12,9 @@ _CAPTURE: Final = "while a client connects, run on {node:some}: tcpdump -nni any
 _WATCH_CLIENT: Final = _CAPTURE + "host {ip} and tcp port {port}"
 _WATCH_PODS: Final = _CAPTURE + "{hosts}"
 _WATCH_LINK: Final = _CAPTURE + "-e {resolution}"
-_ASK_ROUTER: Final = "look up the route on each router, with FRR: show {family} route {ip}"
+_ASK_ROUTER: Final = (
+    "check the route and its next hop on each router, with FRR: show bgp {family} unicast {ip}"
+)
 
 _IN_NODE: Final = "the Pod network, the firewall or service proxy there, or a NetworkPolicy"
 _IN_POD: Final = "a wrong targetPort, a program that does not listen, or a NetworkPolicy"
@@ -69,6 +71,11 @@ REFUSED = NOT_CONNECTED.variant(
     "from here {result}. Either its Pods do not listen on targetPort, or a firewall rejects it",
     _WATCH_PODS,
     "a reset from a Pod: correct targetPort, or make the program listen on all addresses",
+)
+INTERMITTENT = NOT_CONNECTED.variant(
+    "from here {result}. Likely causes: one of its Pods, the way to that Pod, or a rate limit",
+    "list the endpoints, and connect to each from {node:some}",
+    Run(),
 )
 STALLED = NOT_CONNECTED.variant(
     NOT_CONNECTED.text,

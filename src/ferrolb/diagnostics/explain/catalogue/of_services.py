@@ -445,14 +445,15 @@ NETWORK_POLICY = Entry(
     "the NetworkPolicy {names:qsome} limits who reaches its Pods",
     (
         "admit the clients by an ipBlock. Without externalTrafficPolicy Local, Pods see the "
-        "addresses of the nodes instead",
+        "address of a node or its tunnel: admit the nodes and the Pod network, or with Cilium all",
     ),
     meaning=(
         "NetworkPolicies restrict which source IPs can reach the Service's Pods. "
         "It is a warning if `--connect` fails."
     ),
-    remedy="Allow the clients in an `ipBlock`. With `externalTrafficPolicy: Cluster`, allow the "
-    "nodes instead.",
+    remedy="Allow the clients in an `ipBlock`. With `externalTrafficPolicy: Cluster`, Pods see "
+    "a node's or its tunnel's address: allow the nodes and the Pod network, or with Cilium any "
+    "source.",
     is_suspect=True,
 )
 

@@ -1,0 +1,107 @@
+"""`--connect` to a Service that answers only sometimes, in virtual time."""
+
+import asyncio
+import errno
+import json
+from itertools import cycle
+from unittest.mock import Mock
+
+import pytest
+from tests.fakes.memory_api import merge
+from tests.fakes.virtual_time import run_virtual
+from tests.unit.diagnostics.explain.test_request_steps import KEY, ON_N2, SERVICE, SOUND
+
+from ferrolb.diagnostics.collect import FileSource, Survey, read_everything
+from ferrolb.diagnostics.collect.connecting import connect_to, connect_to_each
+from ferrolb.diagnostics.explain import Examination, cluster_status, explain_service
+from ferrolb.diagnostics.report import render_text
+
+pytestmark = pytest.mark.rule("ASK-1")
+
+NEIGHBOUR = {"addresses": ["10.244.2.6"], "nodeName": "n2"}
+TWO_PODS = ON_N2 | {"endpoints": [*ON_N2["endpoints"], NEIGHBOUR]}
+UNREADY = NEIGHBOUR | {"conditions": {"ready": False}}
+SECOND_SLICE = merge(ON_N2, {"metadata": {"name": "web-2"}, "endpoints": [NEIGHBOUR]})
+TIME_LIMIT_S = 3
+
+
+async def accept(protocol):
+    protocol.data_received(b"hello")
+    return Mock(), protocol
+
+
+async def drop(protocol):
+    await asyncio.Event().wait()
+
+
+async def refuse(protocol):
+    raise OSError(errno.ECONNREFUSED, "")
+
+
+async def lack_route(protocol):
+    raise OSError(errno.ENETUNREACH, "")
+
+
+@pytest.fixture
+def connect(tmp_path, monkeypatch):
+    """Return the answers of `explain` and `status`, with Pods that get connections in turn."""
+    module = "ferrolb.diagnostics.collect.connecting"
+    monkeypatch.setattr(f"{module}.source_for", lambda ip, _: ip + 1)
+    monkeypatch.setattr(f"{module}.neighbour_entry", lambda _: asyncio.sleep(0, {}))
+
+    async def through(pods, attempt):
+        loop, turns = asyncio.get_running_loop(), cycle(pods)
+        loop.create_connection = lambda protocol, *_: next(turns)(protocol())
+        return await asyncio.wait_for(attempt, 1.5 * TIME_LIMIT_S)  # the limits do not add up
+
+    def connect(pods, *objects):
+        items = [*SOUND, *objects]
+        (tmp_path / "all.json").write_text(json.dumps({"kind": "List", "items": items}))
+        decisions = asyncio.run(read_everything(Survey(FileSource(tmp_path))))
+        services, replicated = [decisions.snapshot.services[KEY]], decisions.snapshot.replicated
+        ports = run_virtual(through(pods, connect_to(services, replicated=replicated)))
+        each = run_virtual(through(pods, connect_to_each(services, Mock(), replicated=replicated)))
+        explained = explain_service(Examination(decisions), KEY, connections=ports)
+        return explained, cluster_status(decisions, connections=each)
+
+    return connect
+
+
+@pytest.mark.parametrize("bad", [drop, refuse, lack_route])
+def test_one_bad_pod_of_three_is_counted_and_suspected(connect, bad):
+    explained, status = connect([accept, accept, bad], TWO_PODS)
+    assert "connected only 7 of 10 times" in explained.verdict
+    assert "one of its Pods" in explained.verdict
+    assert [step["result"] for step in explained.details["steps"]] == ["ok", *3 * ["unknown"]]
+    assert "connected only" in status.verdict
+    assert (explained.severity.value, status.severity.value) == ("warning", "error")
+
+
+def test_source_ranges_are_not_blamed_if_some_connections_pass(connect):
+    limited = merge(SERVICE, {"spec": {"loadBalancerSourceRanges": ["192.0.2.0/24"]}})
+    answers = connect([accept, drop], TWO_PODS, limited)
+    assert [answer.code for answer in answers] == ["notConnected", "notConnected"]
+
+
+def test_missing_route_is_looked_up_where_an_unresolved_next_hop_shows(connect):
+    explained, _ = connect([lack_route], TWO_PODS)
+    assert "(10 tries)" in explained.verdict
+    assert explained.do[-1].endswith("show bgp ipv4 unicast 10.0.0.8")
+
+
+@pytest.mark.parametrize("endpoints", [TWO_PODS, SECOND_SLICE])
+def test_sound_pods_get_ten_connections(connect, endpoints):
+    explained, _ = connect([accept], endpoints)
+    assert explained.code == "works"
+    assert "10 of 10 times" in "".join(render_text(explained))
+
+
+@pytest.mark.parametrize(
+    "endpoints",
+    [
+        ON_N2 | {"endpoints": [*ON_N2["endpoints"], UNREADY]},
+        SECOND_SLICE | {"addressType": "IPv6", "endpoints": [{"addresses": ["fd00::5"]}]},
+    ],
+)
+def test_a_single_pod_gets_no_second_connection(connect, endpoints):
+    assert [answer.code for answer in connect([accept, refuse], endpoints)] == ["works", "works"]

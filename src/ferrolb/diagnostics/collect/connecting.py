@@ -112,15 +112,15 @@ async def connect_to(
 async def _try_port(
     ip: IPAddress, port: int, *, tries: int, insider: str, patience_s: float | None = None
 ) -> Connection:
-    """Make up to `tries` connections, and begin none after `_TIMEOUT_S`.
+    """Make up to `tries` connections, but stop after waiting `_TIMEOUT_S` for one.
 
     Each begins when the previous one has ended, or has taken `patience_s`.
     """
     loop = asyncio.get_running_loop()
-    deadline = loop.time() + _TIMEOUT_S
     attempts = []
     async with asyncio.TaskGroup() as group:
         for _ in range(tries):
+            deadline = loop.time() + _TIMEOUT_S
             attempt = group.create_task(_connect(ip, port, insider=insider))
             attempts.append(attempt)
             await asyncio.wait([attempt], timeout=patience_s)

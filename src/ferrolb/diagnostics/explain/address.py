@@ -10,7 +10,7 @@ from ferrolb.decisions.config import read_used_addresses
 from ferrolb.diagnostics.explain.catalogue import Finding, of_answers, of_services
 from ferrolb.diagnostics.explain.configuration import invalid_pool
 from ferrolb.diagnostics.explain.finding import answer_of
-from ferrolb.diagnostics.explain.ports import SHARED, port_list
+from ferrolb.diagnostics.explain.ports import PORTS, SHARED, port_list
 from ferrolb.diagnostics.explain.segment import unannounced_external_ip
 from ferrolb.diagnostics.explain.service_answer import explain_service
 from ferrolb.diagnostics.report import Answer, Cause, Severity
@@ -25,6 +25,9 @@ if TYPE_CHECKING:
 
 _MAX_USERS: Final = 20
 """The most Services that are explained for one IP address; each costs four API requests."""
+
+_LEADING_LINES: Final = 2
+"""The details of one Service that precede the others of its address, which must still fit."""
 
 
 def users_of(decisions: Decisions, ip: IPAddress) -> list[ServiceKey]:
@@ -68,10 +71,11 @@ def explain_address(
         )
     first = answers.pop(min(answers, key=lambda key: _soundness(answers[key])))
     others = [_sharer_line(snapshot.services[key], answer) for key, answer in answers.items()]
-    # these lines say more than the one about sharers, and take its place
-    subjects = [cause.subject for cause in first.causes]
-    place = subjects.index(SHARED) if SHARED in subjects else len(subjects)
-    return replace(first, causes=(*first.causes[:place], *others, *first.causes[place + 1 :]))
+    if not others:
+        return first
+    ports = [cause for cause in first.causes if cause.subject == PORTS]
+    rest = [cause for cause in first.causes if cause.subject not in (PORTS, SHARED)]
+    return replace(first, causes=(*rest[:_LEADING_LINES], *ports, *others, *rest[_LEADING_LINES:]))
 
 
 def _sharer_line(service: Service, answer: Answer) -> Cause:

@@ -13,6 +13,9 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Snapshot
     from ferrolb.model import Port, Service
 
+PORTS: Final = "ports"
+"""The label of the line about a Service's own ports."""
+
 SHARED: Final = "shared with"
 """The label of the line about the other Services of an address."""
 
@@ -31,7 +34,7 @@ def port_lines(snapshot: Snapshot, service: Service) -> Iterator[Cause]:
     text = port_list(service.ports)
     if omitted := _omitted_protocols(snapshot, service, sharers):
         text += f"; none leads to {port_list(omitted)}, which its Pods also declare"
-    yield Cause("ports", text)
+    yield Cause(PORTS, text)
     if sharers:
         others = [f"{other.key} ({port_list(other.ports)})" for other in sharers]
         yield Cause(SHARED, join_some(others, _MAX_SHOWN))

@@ -113,7 +113,7 @@ class Trial:
             return (status != 0 and answer["code"] in codes) or self._was_repaired_too(answer)
         [fault] = self.remaining
         remarks = [one["code"] for one in answer["findings"]]
-        if answer["code"] == "probesUnanswered":  # the only remark with advice, all in comments
+        if answer["code"] in {"probesUnanswered", "targetPortNotDeclared"}:  # advice in comments
             answer = answer | {"do": [line for line in answer["do"] if not line.startswith("#")]}
         return _has_no_finding(status, answer) and fault.code in ("", *remarks)
 

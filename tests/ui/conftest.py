@@ -40,7 +40,7 @@ def cluster(tmp_path_factory):
     with Lab.up(lab_options(name="ui", root=folder, nodes=3, speaker_arguments=moving)) as lab:
         up = LabCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         up.wait_members()
-        lab.add_pod("web-1", "n1", labels=app)
+        lab.add_pod("web-1", "n1", labels=app, ports=(53, 80))
         up.apply(
             pool("lan", "10.99.0.226-10.99.0.255", "fd00:99::1:0/112", avoidBuggyIPs=True),
             pool("dmz", "10.99.0.100/32", autoAssign=False),

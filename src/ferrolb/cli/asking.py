@@ -228,7 +228,7 @@ def print_answer(asking: Asking, answer: Answer) -> None:
         return
     first, *rest = render_text(answer, is_wide=asking.output == "wide", width=terminal_width())
     automatic = False if os.environ.get("NO_COLOR") else None
-    text = "\n".join([click.style(first, fg=_COLORS[answer.severity]), *rest])
+    text = "\n".join([click.style(first, fg=_COLORS[answer.tone]), *rest])
     encoding = sys.stdout.encoding
     click.echo(
         text.encode(encoding, "backslashreplace").decode(encoding),

@@ -12,10 +12,12 @@ from ferrolb.diagnostics.collect.last_errors import read_last_errors
 from ferrolb.diagnostics.collect.source import Query
 from ferrolb.diagnostics.collect.this_machine import place_in_cluster
 from ferrolb.diagnostics.explain import (
+    MAX_EXPLAINED,
     Census,
     Examination,
     Finding,
     Kind,
+    are_backends_unread,
     cluster_preflight,
     cluster_status,
     needs_explanations,
@@ -30,9 +32,16 @@ if TYPE_CHECKING:
 
     from ferrolb.diagnostics.collect.reading import Survey
     from ferrolb.diagnostics.report import Answer
+    from ferrolb.model import ServiceKey
 
 _MAX_LOGS: Final = 3
 """The most Pod logs that one command searches for errors; more usually show the same error."""
+
+MAX_NAMESPACES: Final = 50
+"""The most namespaces whose Pods `status` and `ui` read; each costs two lists and a watch."""
+
+_NAMESPACES_AT_ONCE: Final = 10
+"""How many of them are read at a time; without HTTP/2, each list needs a connection."""
 
 
 async def ask_preflight(survey: Survey, *, ignore: Collection[str] = ()) -> Answer:
@@ -134,8 +143,25 @@ async def _read_services(survey: Survey) -> None:
         survey.read_announcements(),
         survey.read_all_events({"reason": "nodeAssigned"}),
         survey.read_all_events({"type": "Warning"}),
+        survey.read_all_events({"reason": "StatusSettled"}),
     )
     survey.require("Service")
+    await _read_backends(survey)
+
+
+async def _read_backends(survey: Survey) -> None:
+    """Read the Services' Pods and NetworkPolicies, unless there are too many to examine each."""
+    snapshot = survey.snapshot()
+    keys = [key for key, each in snapshot.services.items() if are_backends_unread(snapshot, each)]
+    if len(keys) > MAX_EXPLAINED:
+        return
+    by_namespace: dict[str, list[ServiceKey]] = {}
+    for key in sorted(keys):
+        by_namespace.setdefault(key.namespace, []).append(key)
+    groups = [*by_namespace.values()][:MAX_NAMESPACES]
+    for start in range(0, len(groups), _NAMESPACES_AT_ONCE):
+        batch = groups[start : start + _NAMESPACES_AT_ONCE]
+        await asyncio.gather(*(survey.read_backends(*group) for group in batch))
 
 
 async def read_programs(survey: Survey) -> None:

@@ -57,6 +57,7 @@ async def follow_answers(
             began = clock()
             try:
                 answer: T | Answer = await question(Survey(source, lb_namespace=lb_namespace))
+                await source.drop_unused()
                 has_answered = True
                 outage = None
             except SurveyError as error:

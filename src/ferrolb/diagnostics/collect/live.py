@@ -15,7 +15,7 @@ import msgspec
 from typing_extensions import override
 
 from ferrolb.diagnostics.collect.api import ApiSource, selector_of
-from ferrolb.diagnostics.collect.resources import DAEMON_SETS
+from ferrolb.diagnostics.collect.resources import DAEMON_SETS, NETWORK_POLICIES
 from ferrolb.diagnostics.collect.source import Listing, SurveyError
 from ferrolb.platform.kube import LEASES, ApiError, ForbiddenError, WatchOptions
 
@@ -31,6 +31,9 @@ _PAUSE_S: Final = 1.0
 
 _ABSENT_S: Final = 60.0
 """Seconds for which a list is cached if it cannot be watched, as when its CRD is missing."""
+
+_ONLY_LISTED: Final = (DAEMON_SETS, NETWORK_POLICIES)
+"""The kinds that the roles for users allow to list, but not to watch."""
 
 
 class _Meta(msgspec.Struct):
@@ -63,11 +66,13 @@ class LiveSource(ApiSource):
         """Set when a watched object changes or a watch is lost; the caller clears it."""
         self.lost_watches = 0
         self._known: dict[str, tuple[_Objects | Listing, asyncio.Task[None]]] = {}
+        self._used: set[str] = set()
 
     @override
     async def read(self, resource: Resource, query: Query) -> Listing:
         """Return the selected objects; raise `SurveyError` also if they may not be watched."""
         key = f"{resource} {query}"
+        self._used.add(key)
         if key in self._known and self._known[key][1].done():
             self._known.pop(key)[1].result()
         if key not in self._known:
@@ -79,9 +84,18 @@ class LiveSource(ApiSource):
             return found
         return Listing([found[name] for name in sorted(found)])
 
+    async def drop_unused(self) -> None:
+        """End the watches that were not read since the last call, as for a deleted Service."""
+        unused = self._known.keys() - self._used
+        self._used.clear()
+        await self._end(unused)
+
     async def close(self) -> None:
         """End the watches."""
-        tasks = [task for _, task in self._known.values()]
+        await self._end({*self._known})
+
+    async def _end(self, keys: set[str]) -> None:
+        tasks = [self._known.pop(key)[1] for key in keys]
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
@@ -89,7 +103,7 @@ class LiveSource(ApiSource):
     def _keep(
         self, resource: Resource, query: Query, listing: Listing
     ) -> tuple[_Objects | Listing, asyncio.Task[None]]:
-        if not listing.version or resource == DAEMON_SETS:  # users may not watch DaemonSets
+        if not listing.version or resource in _ONLY_LISTED:
             return listing, asyncio.create_task(asyncio.sleep(_ABSENT_S))
         objects: _Objects = {}
         for item in listing.items:

@@ -14,18 +14,16 @@ from ferrolb.decisions.dead_nodes import DROP_LABEL
 from ferrolb.diagnostics.collect import resources
 from ferrolb.diagnostics.collect.api import ApiSource
 from ferrolb.diagnostics.collect.archived import ArchiveSource
+from ferrolb.diagnostics.collect.backends import read_namespace_backends
 from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.diagnostics.collect.source import Query, SurveyError
 from ferrolb.diagnostics.snapshot import (
     DEFAULT_NAMESPACE,
-    Backends,
     Snapshot,
     Webhook,
     find_installation,
-    read_backend,
     read_mark,
     read_program_pod,
-    read_targets,
 )
 from ferrolb.model import (
     ADDRESSES_ANNOTATION,
@@ -63,6 +61,8 @@ class Survey:
         self._lb_namespace = lb_namespace
         self._snapshot = Snapshot()
         self._objects: dict[str, list[JsonObject]] = {}
+        self._service_texts: dict[ServiceKey, msgspec.Raw] = {}
+        """The JSON of each Service, for its target ports, which the model does not have."""
         self._unread: dict[str, str] = {}
         self._undefined: set[str] = set()
         self.client = source.client if isinstance(source, ApiSource) else None
@@ -173,12 +173,12 @@ class Survey:
     async def read_services(self, key: ServiceKey | None = None) -> None:
         """Read one Service, or all."""
         if key is None:
-            self._add_services(await self._read(kube.SERVICES, _ALL, kube.decode_service))
+            self._add_services(await self._read(kube.SERVICES, _ALL, self._decode_service))
             if kube.SERVICES.kind not in self._unread:
                 self._snapshot = replace(self._snapshot, has_all_services=True)
             return
         query = Query(namespace=key.namespace, name=key.name)
-        for obj, writer in await self._read(kube.SERVICES, query, _decode_with_writer):
+        for obj, writer in await self._read(kube.SERVICES, query, self._decode_with_writer):
             self._add_services([obj])
             if writer not in {"", *kube.CONTROLLER_MANAGERS}:
                 writers = {**self._snapshot.status_writers, key: writer}
@@ -219,7 +219,7 @@ class Survey:
 
         def decode(data: msgspec.Raw) -> kube.ServiceObject | None:
             content = bytes(data).lower()
-            return kube.decode_service(data) if any(text in content for text in texts) else None
+            return self._decode_service(data) if any(text in content for text in texts) else None
 
         self._add_services(filter(None, await self._read(kube.SERVICES, _ALL, decode)))
 
@@ -231,7 +231,7 @@ class Survey:
         name = Annotation.ALLOW_SHARED_IP.encode()
 
         def decode(data: msgspec.Raw) -> kube.ServiceObject | None:
-            return kube.decode_service(data) if name in bytes(data) else None
+            return self._decode_service(data) if name in bytes(data) else None
 
         self._add_services(filter(None, self._decode(kube.SERVICES, listing, decode)))
 
@@ -312,33 +312,18 @@ class Survey:
             endpoint_versions={**self._snapshot.endpoint_versions, **versions},
         )
 
-    async def read_backends(self, key: ServiceKey) -> None:
-        """Read the Pods that a Service selects, and the NetworkPolicies of its namespace."""
-        if not (selector := dict(self._snapshot.services[key].selector)):
+    async def read_backends(self, *keys: ServiceKey) -> None:
+        """Read the Pods that some Services of one namespace select, and its NetworkPolicies."""
+        known = self._snapshot.services
+        services = [known[key] for key in keys if known[key].selector]
+        if not services:
             return
-        own = Query(namespace=key.namespace)
-        queries = {
-            kube.SERVICES: replace(own, name=key.name),
-            kube.PODS: replace(own, labels=selector),
-            resources.NETWORK_POLICIES: own,
-        }
-        listings = await asyncio.gather(
-            *(self._source.read(*request) for request in queries.items())
-        )
+        found = await read_namespace_backends(self._source, services, texts=self._service_texts)
         # saved files cannot tell a kind that was left out from one without objects
-        if self._is_whole and (
-            failures := [listing.failure for listing in listings if listing.failure]
-        ):
-            self._unread["Backend"] = failures[0]
-        services, pods, policies = listings
-        for service in self._decode(kube.SERVICES, services, _decode_object):
-            found = Backends(
-                targets=read_targets(service),
-                pods=self._decode(kube.PODS, pods, lambda raw: read_backend(_decode_object(raw))),
-                policies=self._decode(resources.NETWORK_POLICIES, policies, _decode_object),
-            )
-            backends = {**self._snapshot.backends, key: found}
-            self._snapshot = replace(self._snapshot, backends=backends)
+        if self._is_whole and found.failure:
+            self._unread[f"Backend in {keys[0].namespace}"] = found.failure
+        backends = {**self._snapshot.backends, **found.by_service}
+        self._snapshot = replace(self._snapshot, backends=backends)
 
     async def read_marks(self) -> None:
         """Read which Pods `--drop-dead-endpoints` has marked, for the Services read so far."""
@@ -401,6 +386,14 @@ class Survey:
         found = await self._read(resource, query, _decode_object)
         self._objects[resource.kind] = [*self._objects.get(resource.kind, ()), *found]
         return found
+
+    def _decode_service(self, data: msgspec.Raw) -> kube.ServiceObject:
+        obj = kube.decode_service(data)
+        self._service_texts[ServiceKey(obj.metadata.namespace, obj.metadata.name)] = data
+        return obj
+
+    def _decode_with_writer(self, data: msgspec.Raw) -> tuple[kube.ServiceObject, str]:
+        return self._decode_service(data), kube.decode_address_writer(data)
 
     def _add_services(self, objects: Iterable[kube.ServiceObject]) -> None:
         services = dict(self._snapshot.services)
@@ -489,10 +482,6 @@ def _guarding_services(configuration: JsonObject) -> list[ServiceKey]:
 
 def _decode_object(data: msgspec.Raw) -> JsonObject:
     return kube.decode_raw(data).content
-
-
-def _decode_with_writer(data: msgspec.Raw) -> tuple[kube.ServiceObject, str]:
-    return kube.decode_service(data), kube.decode_address_writer(data)
 
 
 def _decode_with_addresses(

@@ -7,8 +7,9 @@ result with what the programs report, and reports entries of the `catalogue`.
 from __future__ import annotations
 
 from ferrolb.diagnostics.explain.address import explain_address, users_of
+from ferrolb.diagnostics.explain.backends import are_backends_unread
 from ferrolb.diagnostics.explain.catalogue import CATALOGUE, Entry, Finding, Kind
-from ferrolb.diagnostics.explain.census import Census, State
+from ferrolb.diagnostics.explain.census import MAX_EXPLAINED, Census, State
 from ferrolb.diagnostics.explain.checks.examination import Examination
 from ferrolb.diagnostics.explain.checks.failover import silent_nodes
 from ferrolb.diagnostics.explain.checks.moves import last_move, recent_moves
@@ -38,20 +39,28 @@ from ferrolb.diagnostics.explain.status import (
     current_findings,
     needs_explanations,
 )
+from ferrolb.diagnostics.explain.steps import Stage, suspected_stages
 from ferrolb.diagnostics.explain.summaries import depends_on_summary
+from ferrolb.diagnostics.explain.verdict import Health
+from ferrolb.diagnostics.explain.verdicts import Verdicts
 
 __all__ = [
     "CATALOGUE",
+    "MAX_EXPLAINED",
     "Census",
     "Connection",
     "Entry",
     "Examination",
     "Finding",
+    "Health",
     "Kind",
     "Migration",
+    "Stage",
     "State",
     "Symptom",
+    "Verdicts",
     "additions",
+    "are_backends_unread",
     "as_sentence",
     "can_decide",
     "carried_by_node",
@@ -79,6 +88,7 @@ __all__ = [
     "session_state",
     "silent_nodes",
     "stand_ins",
+    "suspected_stages",
     "unreached_webhook",
     "users_of",
 ]

@@ -38,6 +38,12 @@ def about_backends(snapshot: Snapshot, service: Service) -> Iterator[Finding]:
         yield of_services.NETWORK_POLICY(service=service.key, names=sorted(limiting))
 
 
+def are_backends_unread(snapshot: Snapshot, service: Service) -> bool:
+    """Return whether a Service with an address selects Pods that were not read."""
+    has_pods = service.is_load_balancer and bool(service.ingress and service.selector)
+    return has_pods and service.key not in snapshot.backends
+
+
 def _target_port_finding(entry: Entry, service: Service, backends: Backends, port: Port) -> Finding:
     """Return a finding about a wrong `targetPort`, with a fix if the Pods offer only one port."""
     declared = sorted({pod_port for pod in backends.pods for pod_port in pod.ports}, key=str)

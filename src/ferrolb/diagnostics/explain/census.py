@@ -8,10 +8,11 @@ from enum import StrEnum
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.diagnostics.explain.catalogue import Finding, Kind, of_answers, of_nodes, of_services
+from ferrolb.diagnostics.explain.catalogue import Finding, Kind, of_answers, of_services
 from ferrolb.diagnostics.explain.checks.examination import Examination
 from ferrolb.diagnostics.explain.programs import speaker_problem
 from ferrolb.diagnostics.explain.service import Diagnosis, diagnose
+from ferrolb.diagnostics.explain.verdict import is_starting, judge
 from ferrolb.diagnostics.report import Severity, command, count_of
 from ferrolb.model import Endpoints
 
@@ -24,15 +25,6 @@ if TYPE_CHECKING:
 MAX_EXPLAINED: Final = 300
 """The most Services explained in one answer; each takes up to a millisecond per node. In a larger
 cluster, only those that no speaker reports as announced are explained."""
-
-NEW_S: Final = 30.0
-"""The age up to which a Service that is not served counts as starting, and not as faulty."""
-
-_ON_THE_WAY: Final = (
-    of_services.NOT_ASSIGNED_YET.code,
-    of_nodes.NOT_ANNOUNCED_YET.code,
-    of_services.NO_ENDPOINT.code,
-)
 
 
 class State(StrEnum):
@@ -90,7 +82,8 @@ class Census:
         }
         self.codes: dict[ServiceKey, str] = {}
         """The cause for each Service with a problem; filled by `examine`."""
-        self._explained_nodes: dict[ServiceKey, tuple[str, ...]] = {}
+        self.diagnoses: dict[ServiceKey, Diagnosis] = {}
+        """Those of the examined Services; filled by `examine`."""
 
     def suspects(self) -> list[Service]:
         """Return the Services to diagnose: all in a small cluster, else those that look faulty."""
@@ -117,14 +110,14 @@ class Census:
                 left_out += 1
                 continue
             state = self.states[service.key] = self._explained_state(service, found)
-            self._explained_nodes[service.key] = tuple(found.nodes)
+            self.diagnoses[service.key] = found
             problem = found.problem
             if problem and not problem.entry.is_uncertain and state is not State.STARTING:
                 self.codes[service.key] = str(problem.code)
                 groups.setdefault((state, problem.code), []).append((service, found, problem))
         largest = sorted(groups.items(), key=lambda group: -len(group[1]))
         findings = [
-            _summary(state, [service.key for service, _, _ in members], *members[0][1:])
+            self._summary(state, [service.key for service, _, _ in members], *members[0][1:])
             for (state, _), members in largest
         ]
         if left_out:
@@ -143,7 +136,8 @@ class Census:
 
     def announcers(self, key: ServiceKey) -> tuple[str, ...]:
         """Return the nodes that announce a served Service."""
-        return self._explained_nodes.get(key) or tuple(sorted(set(self._reported_nodes(key))))
+        explained = self.diagnoses[key].nodes if key in self.diagnoses else ()
+        return tuple(explained or sorted(set(self._reported_nodes(key))))
 
     def _explanations(self) -> Iterator[tuple[Service, Diagnosis | None]]:
         """Yield each Service that may have a fault, with its diagnosis.
@@ -153,19 +147,19 @@ class Census:
         endpoints, which do not count towards the limit.
         """
         budget = MAX_EXPLAINED
-        idle = None
+        idle: Diagnosis | None = None
         for service in self.suspects():
             has_endpoint = self._snapshot.endpoints.get(service.key, Endpoints()).has_usable
             if idle and service.ingress and not has_endpoint and len(self.states) > MAX_EXPLAINED:
-                yield service, idle
+                yield service, replace(idle, service=service)
                 continue
             found = diagnose(self.examination, service) if budget > 0 else None
             budget -= 1
-            problem = found.problem if found else None
             if (
-                problem
-                and problem.code == of_services.NO_ENDPOINT.code
-                and not self._is_new(service)
+                found
+                and found.problem
+                and found.problem.code == of_services.NO_ENDPOINT.code
+                and not is_starting(self._snapshot, found)
             ):
                 idle = found
             yield service, found
@@ -189,7 +183,7 @@ class Census:
 
     def _explained_state(self, service: Service, found: Diagnosis) -> State:
         problem = found.problem
-        if problem and problem.code in _ON_THE_WAY and self._is_new(service):
+        if is_starting(self._snapshot, found):
             return State.STARTING
         if not service.ingress:
             return State.WAITING
@@ -197,31 +191,27 @@ class Census:
             return State.SERVED
         return State.UNKNOWN if problem and problem.severity is Severity.UNKNOWN else State.SILENT
 
-    def _is_new(self, service: Service) -> bool:
-        now = self._snapshot.now
-        created = service.created
-        return now is not None and created is not None and (now - created).total_seconds() < NEW_S
-
     def _is_claimed(self, service: Service) -> bool:
         return bool(self._claimed) and not self._claimed.isdisjoint(
             map(str, service.addresses_in_status)
         )
 
-
-def _summary(state: State, keys: list[ServiceKey], first: Diagnosis, problem: Finding) -> Finding:
-    """Return one finding for Services with the same state and code, with the first as example."""
-    opening = first.opening
-    key = first.service.key
-    if keys[1:] and state is State.WAITING:
-        opening = f"{len(keys)} Services wait for an address, such as {key}:"
-    elif keys[1:]:
-        what = "are not announced" if state is State.SILENT else "have the same finding"
-        opening = f"{len(keys)} Services {what}: {opening}"
-    # an application that is scaled to zero is no fault of the load balancer
-    is_idle = problem.code == of_services.NO_ENDPOINT.code
-    return replace(
-        problem.after(opening, is_name=True),
-        severity=Severity.WARNING if is_idle else problem.severity,
-        do=(command("ferrolb", "explain", "service", key),),
-        objects=problem.objects | {(Kind.SERVICE, str(key)) for key in keys},
-    )
+    def _summary(
+        self, state: State, keys: list[ServiceKey], first: Diagnosis, problem: Finding
+    ) -> Finding:
+        """Return one finding for Services with the same state and code; the first is an example."""
+        opening = judge(self.examination, first).opening
+        key = first.service.key
+        if keys[1:] and state is State.WAITING:
+            opening = f"{len(keys)} Services wait for an address, such as {key}:"
+        elif keys[1:]:
+            what = "are not announced" if state is State.SILENT else "have the same finding"
+            opening = f"{len(keys)} Services {what}: {first.opening}"
+        # an application that is scaled to zero is no fault of the load balancer
+        is_idle = problem.code == of_services.NO_ENDPOINT.code
+        return replace(
+            problem.after(opening, is_name=True),
+            severity=Severity.WARNING if is_idle else problem.severity,
+            do=(command("ferrolb", "explain", "service", key),),
+            objects=problem.objects | {(Kind.SERVICE, str(key)) for key in keys},
+        )

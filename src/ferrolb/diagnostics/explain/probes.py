@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.config import LaneFacts
     from ferrolb.diagnostics.snapshot import Decisions
-    from ferrolb.model import IPAddress, Service
+    from ferrolb.model import IPAddress, Port, Service
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -98,6 +98,10 @@ class ProbeReports:
             silent=frozenset(silent),
             controls=frozenset(controls - silent),
         )
+
+    def is_answered(self, ip: IPAddress, port: Port) -> bool:
+        """Return whether a port of an address answers probes through some node."""
+        return port.protocol == "TCP" and bool(self._answering_nodes((str(ip), port.port)))
 
     def _answering_nodes(self, destination: tuple[str, int]) -> set[NodeName]:
         return self._answered[destination] - self._silent[destination]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import addresses_of
@@ -209,7 +209,18 @@ def _with_trace(findings: list[Finding], trace: Trace) -> list[Finding]:
         for finding in findings
     )
     remark = None if is_said else trace.remark()
-    return [remark, *findings] if remark else findings
+    return [_with_likely_cause(remark, findings, trace), *findings] if remark else findings
+
+
+def _with_likely_cause(remark: Finding, findings: list[Finding], trace: Trace) -> Finding:
+    """If the objects show why probes may fail, put that remedy before the packet capture."""
+    for finding in filter(trace.is_explained_by, findings):
+        advised = replace(remark, do=(*finding.do, *remark.do))
+        if finding.entry is of_services.TARGET_PORT_NOT_DECLARED and not trace.probes.answering:
+            return advised.after(f"{finding.text};", is_name=True)
+        if finding.entry is of_services.NETWORK_POLICY:
+            return advised
+    return remark
 
 
 def _causes_first(findings: list[Finding], trace: Trace | None) -> list[Finding]:

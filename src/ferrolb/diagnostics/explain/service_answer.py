@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import addresses_of
+from ferrolb.diagnostics.explain.backends import are_backends_unread
 from ferrolb.diagnostics.explain.catalogue import of_answers, of_replies, of_requests
 from ferrolb.diagnostics.explain.checks.check import is_ignored
 from ferrolb.diagnostics.explain.checks.replies import is_ping_wanted
@@ -15,6 +16,7 @@ from ferrolb.diagnostics.explain.pending import can_decide
 from ferrolb.diagnostics.explain.ports import port_lines
 from ferrolb.diagnostics.explain.service import diagnose
 from ferrolb.diagnostics.explain.steps import Result, steps_line
+from ferrolb.diagnostics.explain.verdict import judge
 from ferrolb.diagnostics.report import Cause, Severity, name_some
 from ferrolb.model import AddressRule, Endpoints
 
@@ -52,10 +54,11 @@ def explain_service(
         for finding in found.findings
         if finding.severity is not Severity.OK or not is_ignored(finding, ignore)
     ]
-    doubts = (each for each in findings if each.code == of_requests.PROBES_UNANSWERED.code)
-    first = found.problem or next(doubts, None)
+    verdict = judge(examination, found, connections=connections, ignore=ignore)
+    first = verdict.cause
     steps = found.trace.steps(findings) if found.trace else []
-    causes = [finding.as_cause() for finding in findings if finding is not first]
+    headline = first.text if first else ""
+    causes = [finding.as_cause() for finding in findings if not headline.startswith(finding.text)]
     if first and _announcers(found):
         causes.append(Cause("announced", _announcers(found)))
     seen = [Cause("from here", connection.describe()) for connection in connections]
@@ -69,11 +72,12 @@ def explain_service(
     if found.ways:
         causes += _background(decisions, found.service)
     if first:
-        answer = answer_of(first, decisions.snapshot, found.opening, causes)
+        answer = answer_of(first, decisions.snapshot, verdict.opening, causes)
     else:
         answer = replace(_healthy_answer(decisions, found, connections), causes=tuple(causes))
     details: JsonObject = {
         "service": str(key),
+        "health": verdict.health.value,
         "addresses": [*found.addresses],
         "ports": [str(port) for port in found.service.ports],
         "nodes": [*found.nodes],
@@ -83,7 +87,10 @@ def explain_service(
         "steps": [step.as_json() for step in steps],
         "findings": [finding.as_json() for finding in findings],
     }
-    return replace(answer, details=details)
+    unknown = answer.unknown
+    if are_backends_unread(decisions.snapshot, found.service):
+        unknown += ("its Pods, which ferrolb explain reads",)
+    return replace(answer, details=details, unknown=unknown, shown_as=verdict.health.tone)
 
 
 def _announcers(found: Diagnosis) -> str:

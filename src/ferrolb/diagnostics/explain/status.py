@@ -11,7 +11,6 @@ from ferrolb.diagnostics.explain.catalogue import (
     Kind,
     of_answers,
     of_programs,
-    of_requests,
     of_services,
 )
 from ferrolb.diagnostics.explain.census import Census, State
@@ -32,8 +31,9 @@ from ferrolb.diagnostics.explain.forwarding import readiness
 from ferrolb.diagnostics.explain.planned_work import why_cordon_flag_is_idle
 from ferrolb.diagnostics.explain.programs import lease_holder
 from ferrolb.diagnostics.explain.segment import carried
-from ferrolb.diagnostics.explain.unanswered import unanswered_probes
 from ferrolb.diagnostics.explain.usage import fill_of, usage_of
+from ferrolb.diagnostics.explain.verdict import Health
+from ferrolb.diagnostics.explain.verdicts import Verdicts, is_doubt
 from ferrolb.diagnostics.report import Answer, Cause, Severity, command, count_of, name_some
 
 if TYPE_CHECKING:
@@ -70,14 +70,14 @@ def cluster_status(
     """
     census = census or Census(decisions)
     tried = connections or {}
-    reached = {key for key, connection in tried.items() if connection.is_proof}
-    all_findings = [*current_findings(census, reached), *_failed_connections(decisions, tried)]
+    verdicts = Verdicts(census, connections=tried, ignore=ignore)
+    all_findings = [*current_findings(verdicts), *_failed_connections(decisions, tried)]
     findings = ranked(all_findings, ignore)
     uncertain = (
         finding for finding in census.examination.findings(NETWORK) if finding.entry.is_uncertain
     )
     programs = {"controller": _controllers(decisions), "speakers": _speakers(decisions)}
-    services_line, services = _services(decisions, census)
+    services_line, services = _services(decisions, verdicts)
     traffic_line, traffic = _traffic(census, tried)
     overview = [
         *(Cause(name, line) for name, (line, _) in programs.items()),
@@ -92,19 +92,23 @@ def cluster_status(
         by_text.setdefault(failover[name].text, []).append(name)
     insider = next((connection.insider for connection in tried.values()), "")
     connected = of_answers.CONNECTED_INSIDE if insider else of_answers.CONNECTED
-    first = _headline(findings) or (connected if tried else of_answers.NO_FAULT)(
+    strong = [finding for finding in findings if not verdicts.is_weak(finding)]
+    first = _headline(strong) or (connected if tried else of_answers.NO_FAULT)(
         insider=insider,
         connected=traffic["connected"],
         services=count_of(len(census.states), "Service"),
-        ignored=f"; {count_of(len(all_findings), 'finding')} ignored" if all_findings else "",
+        caveats=_caveats(verdicts, ignored=len(all_findings) - len(findings)),
     )
     others = [
         replace(finding.as_cause(_LABELS[finding.severity]), severity=finding.severity)
         for finding in findings
         if finding is not first
     ]
+    severity = next(iter(findings), first).severity
+    has_doubt = any(map(is_doubt, findings)) or not verdicts.are_faultless
     return Answer(
-        severity=next(iter(findings), first).severity,
+        severity=severity,
+        shown_as=Severity.WARNING if severity is Severity.OK and has_doubt else severity,
         code=first.code,
         verdict=as_sentence(first),
         causes=(
@@ -115,7 +119,11 @@ def cluster_status(
             *(Cause(name, usage_of(decisions, name)) for name in pools),
         ),
         do=first.do,
-        unknown=(*unknown(decisions), *(finding.text for finding in ranked(uncertain, ignore))),
+        unknown=(
+            *unknown(decisions),
+            *verdicts.gaps(),
+            *(finding.text for finding in ranked(uncertain, ignore)),
+        ),
         details={
             "findings": [finding.as_json() for finding in findings],
             **{name: values for name, (_, values) in programs.items()},
@@ -127,23 +135,30 @@ def cluster_status(
     )
 
 
+def _caveats(verdicts: Verdicts, *, ignored: int) -> str:
+    """Return what must be added to "no fault found"."""
+    text = ""
+    if doubted := verdicts.of_announced()[Health.IN_DOUBT]:
+        text += f"; {count_of(doubted, 'Service')} in doubt"
+    if ignored:
+        text += f"; {count_of(ignored, 'finding')} ignored"
+    return text
+
+
 def _headline(findings: list[Finding]) -> Finding | None:
-    """Return the worst finding, but failing probes rather than a warning that harms no traffic."""
+    """Return the worst finding, but a doubt rather than a warning that harms no traffic."""
     urgent = (
         finding
         for finding in findings
         if finding.severity in {Severity.ERROR, Severity.UNKNOWN} or finding.entry.impairs
     )
-    doubts = (each for each in findings if each.code == of_requests.PROBES_UNANSWERED.code)
-    doubt = next(doubts, None)
+    doubt = next(filter(is_doubt, findings), None)
     return next(iter(findings), None) if doubt is None or any(urgent) else doubt
 
 
-def current_findings(census: Census, reached: Collection[ServiceKey] = ()) -> list[Finding]:
-    """Return the cluster's current problems, worst first; causes precede effects on Services.
-
-    `reached` are the Services to which a client has connected.
-    """
+def current_findings(verdicts: Verdicts) -> list[Finding]:
+    """Return the cluster's current problems, worst first; causes precede effects on Services."""
+    census = verdicts.census
     examination = census.examination
     snapshot = examination.decisions.snapshot
     found = examination.findings(STATUS)
@@ -160,7 +175,7 @@ def current_findings(census: Census, reached: Collection[ServiceKey] = ()) -> li
     effects = (finding for finding in census.examine() if finding.code not in known)
     remarks = (
         *examination.findings([POOL_USAGE, SPREAD]),
-        *unanswered_probes(examination, reached),
+        *(doubt for doubt in verdicts.doubts() if doubt.code not in known),
     )
     return ranked([*found, *impairing, *effects, *remarks])
 
@@ -211,12 +226,18 @@ def _pool(decisions: Decisions, name: PoolName) -> JsonObject:
     return found
 
 
-def _services(decisions: Decisions, census: Census) -> tuple[str, JsonObject]:
+def _services(decisions: Decisions, verdicts: Verdicts) -> tuple[str, JsonObject]:
+    census = verdicts.census
     counts = census.counts()
     moved = recent_moves(decisions)
+    announced = verdicts.of_announced()
+    amiss = {health: announced[health] for health in (Health.IN_DOUBT, Health.FAILING)}
+    shown: dict[State | Health, int] = {State.SERVED: counts[State.SERVED] - sum(amiss.values())}
+    shown.update(amiss.items())
+    shown.update((state, counts[state]) for state in State if state is not State.SERVED)
     always = (State.SERVED, State.WAITING, State.SILENT)
     line = ", ".join(
-        f"{counts[state]} {state.label}" for state in State if counts[state] or state in always
+        f"{count} {kind.label}" for kind, count in shown.items() if count or kind in always
     )
     if census.other_class:
         line += f", {census.other_class} of another class"
@@ -226,6 +247,7 @@ def _services(decisions: Decisions, census: Census) -> tuple[str, JsonObject]:
         **{state.value: counts[state] for state in State},
         "moved": [str(key) for key in moved],
         "codes": {str(key): code for key, code in census.codes.items()},
+        "health": verdicts.as_json(),
     }
 
 

@@ -11,6 +11,7 @@ from ferrolb.diagnostics.explain.catalogue import (
     of_nodes,
     of_pools,
     of_replies,
+    of_requests,
     of_services,
 )
 from ferrolb.diagnostics.report import Cause
@@ -94,3 +95,10 @@ OF_ROUTED_CLIENTS: Final = frozenset(
     )
 )
 """Findings that do not concern a client in the subnet of the interface that they name."""
+
+
+def suspected_stages(code: str) -> set[Stage]:
+    """Return the steps to which a verdict with this code points."""
+    if code == of_requests.PROBES_UNANSWERED.code:
+        return {Stage.NODE, Stage.POD}
+    return MAY_BREAK.get(code, set())

@@ -1,4 +1,4 @@
-"""Finds announcing nodes through which all probes fail, for `status` and `preflight`."""
+"""Finds announcing nodes through which all probes fail, without diagnosing each Service."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
 
 
 def unanswered_probes(
-    examination: Examination, reached: Collection[ServiceKey] = ()
+    examination: Examination, settled: Collection[ServiceKey] = ()
 ) -> Iterator[Finding]:
-    """Yield a remark for each group of such nodes. A client has connected to `reached`."""
+    """Yield a remark for each group of such nodes, leaving out the `settled` Services."""
     groups: dict[frozenset[NodeName], dict[ServiceKey, Finding]] = {}
     for key, announcement in _services_on_suspect_nodes(examination):
         service = examination.decisions.snapshot.services[key]
-        trace = None if key in reached else trace_of(examination, service, ways=[announcement])
+        trace = None if key in settled else trace_of(examination, service, ways=[announcement])
         if trace is None or trace.probes.silent <= trace.probes.forwarding:
             continue
         if remark := trace.remark():

@@ -66,6 +66,13 @@ class Answer:
     """A sentence printed at the end of the command's text output, and not in JSON."""
     details: JsonObject = field(default_factory=dict)
     """Additional, command-specific keys for the JSON and YAML output."""
+    shown_as: Severity | None = None
+    """The colour and sign, if not those of `severity`: a doubt exits with 0, but is not green."""
+
+    @property
+    def tone(self) -> Severity:
+        """The severity whose colour and sign the verdict is shown with."""
+        return self.shown_as or self.severity
 
     def exit_status(self, fail_on: Severity = Severity.ERROR) -> int:
         """Return 0 if nothing is wrong, 1 if something is, and 2 if that is not known."""

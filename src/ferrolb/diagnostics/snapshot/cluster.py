@@ -67,7 +67,7 @@ class Snapshot:
     replicated: frozenset[ServiceKey] = frozenset()
     """The Services with several usable endpoints of one IP family."""
     backends: Mapping[ServiceKey, Backends] = field(default_factory=dict)
-    """The Pods and NetworkPolicies of the Services that were asked about by name or address."""
+    """The Pods and NetworkPolicies of Services; in a large cluster, not of all."""
     marked: Mapping[ServiceKey, Sequence[MarkedPod]] = field(default_factory=dict)
     """The marked Pods of the Services that ask for `--drop-dead-endpoints`."""
     nodes: Mapping[NodeName, Node] = field(default_factory=dict)

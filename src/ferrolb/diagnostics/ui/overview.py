@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.diagnostics.explain import (
     Census,
+    Health,
     State,
+    Verdicts,
     as_sentence,
     carried_by_node,
     cluster_status,
@@ -29,13 +31,6 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.ui.strips import Strip
     from ferrolb.model import NodeName, PoolName, Service, ServiceKey
 
-_SEVERITIES: Final = {
-    State.WAITING: Severity.ERROR,
-    State.SILENT: Severity.ERROR,
-    State.STARTING: Severity.UNKNOWN,
-    State.UNKNOWN: Severity.UNKNOWN,
-}
-
 _ANNOUNCED: Final = "announced"
 """The state shown for a healthy Service; not "works", as the web page never connects to it."""
 
@@ -46,6 +41,7 @@ class Overview:
     def __init__(self, decisions: Decisions) -> None:
         self.decisions = decisions
         self.census = Census(decisions)
+        self._verdicts = Verdicts(self.census)
         self.status = cluster_status(decisions, census=self.census)
         self.failover = readiness(decisions)
         self.problems = [
@@ -56,9 +52,8 @@ class Overview:
                 verdict=as_sentence(finding),
                 do=finding.do,
             )
-            for finding in current_findings(self.census)
+            for finding in current_findings(self._verdicts)
         ]
-        self._severities = {answer.code: answer.severity for answer in reversed(self.problems)}
         snapshot = decisions.snapshot
         self.services = {
             key: self._service(key)
@@ -68,7 +63,21 @@ class Overview:
 
     @property
     def headline(self) -> str:
-        """A sentence that says how many Services are announced."""
+        """A sentence that says how many Services are announced, and how many of them are amiss."""
+        counts = self._verdicts.of_announced()
+        amiss = [health for health in (Health.FAILING, Health.IN_DOUBT) if counts[health]]
+        if not amiss:
+            return self._announced_count
+        if len(self.census.states) == 1:
+            return f"The only Service is {amiss[0].label}"
+        parts = (
+            f"{counts[health]:,} {'is' if counts[health] == 1 else 'are'} {health.label}"
+            for health in amiss
+        )
+        return f"{self._announced_count}, but {' and '.join(parts)}"
+
+    @property
+    def _announced_count(self) -> str:
         counts = self.census.counts()
         total = len(self.census.states)
         if not total:
@@ -138,24 +147,26 @@ class Overview:
         return Counter(entry.state for entry in self.services.values())
 
     def affected(self, code: str) -> list[Entry]:
-        """Return the rows of the Services whose main problem has this finding code."""
-        return [self.services[key] for key, own in self.census.codes.items() if own == code]
+        """Return the rows of the Services whose main problem or doubt has this finding code."""
+        return [
+            self.services[key]
+            for key, verdict in self._verdicts.by_service.items()
+            if self.census.codes.get(key) == code or (verdict.doubt and verdict.doubt.code == code)
+        ]
 
     def _service(self, key: ServiceKey) -> Entry:
         service = self.decisions.snapshot.services[key]
         state = self.census.states.get(key)
+        verdict = self._verdicts.by_service.get(key)
+        severity = verdict.health.tone if verdict else Severity.UNKNOWN
         if state is None:
-            severity, text = (
-                Severity.UNKNOWN,
-                "being deleted" if service.is_being_deleted else "other class",
-            )
-        elif state is State.SERVED:
-            severity, text = Severity.OK, _ANNOUNCED
-            if key in self.census.codes:
-                severity, text = Severity.WARNING, f"{_ANNOUNCED}, with a finding"
+            text = "being deleted" if service.is_being_deleted else "other class"
+        elif state is not State.SERVED:
+            text = state.label
+        elif verdict and verdict.health is not Health.NO_FAULT:
+            text = verdict.health.label
         else:
-            code = self.census.codes.get(key, "")
-            severity, text = self._severities.get(code, _SEVERITIES[state]), state.label
+            text = _ANNOUNCED
         addresses = tuple(map(str, service.addresses_in_status))
         nodes = self.census.announcers(key) if state is State.SERVED else ()
         words = words_of(str(key), key.name, *addresses, *nodes)

@@ -26,6 +26,7 @@ from ferrolb.diagnostics.ui.rendering import render
 from ferrolb.diagnostics.ui.selection import choices, chosen_value, natural, order_of, select
 from ferrolb.diagnostics.ui.strips import Use
 from ferrolb.diagnostics.ui.timeline import Incident, complete_moves, find_incidents
+from ferrolb.diagnostics.ui.way import way_of
 from ferrolb.model import (
     BadAddress,
     NodeName,
@@ -123,8 +124,10 @@ class Views:
         """The page of one Service: its diagnosis, and the moves of its addresses between nodes."""
         namespace, _, name = question.name.partition("/")
         key = ServiceKey(namespace, name)
+        answer = self._adapt(explain_service(self._overview.census.examination, key))
         return {
-            "answer": self._adapt(explain_service(self._overview.census.examination, key)),
+            "answer": answer,
+            "way": way_of(answer, self._decisions.snapshot),
             "entry": self._overview.services.get(key),
             "changes": [
                 change for change in self._moves.changes if change.service == question.name
@@ -136,11 +139,13 @@ class Views:
         ip = parse_address(question.name)
         if isinstance(ip, BadAddress):
             answer = _unknown_answer(f"{quote_short(question.name)} is not an address.")
-            return {"answer": answer, "entries": (), "changes": ()}
+            return {"answer": answer, "way": (), "entries": (), "changes": ()}
         keys = users_of(self._decisions, ip)
         unread = None if keys else self._read_failure_answer(POOL_KIND)
+        answer = unread or self._adapt(explain_address(self._overview.census.examination, ip))
         return {
-            "answer": unread or self._adapt(explain_address(self._overview.census.examination, ip)),
+            "answer": answer,
+            "way": way_of(answer, self._decisions.snapshot),
             "entries": [self._overview.services[key] for key in keys],
             "changes": [change for change in self._moves.changes if str(ip) in change.addresses],
         }

@@ -133,7 +133,7 @@ def event(reason, message, at="00:00"):
         source={"component": "metallb-speaker"},
         message=message,
         lastTimestamp=f"2026-01-01T{at}:00Z",
-        involvedObject={"kind": "Service", "name": "web"},
+        involvedObject={"kind": "Service", "namespace": "default", "name": "web"},
     )
 
 

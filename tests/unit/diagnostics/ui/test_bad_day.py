@@ -77,7 +77,7 @@ def test_filters(saved, selection, expected):
         ("-name", "taken 45", "idle dns"),
         ("address", "0 1 2", "dns mail idle late-1 late-2 outside taken"),
         ("-address", "idle mail dns 45", "1 0 late-1 late-2 outside taken"),
-        ("state", "42 43 44 45 late-1", "9"),
+        ("state", "idle 42 43 44 45 late-1", "9"),
         ("port", "dns idle", "mail"),
         ("-pool", "idle mail", "dns late-1 late-2 outside taken"),
         ("-node", "1 11", "45 taken"),

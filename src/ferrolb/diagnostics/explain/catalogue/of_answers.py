@@ -17,13 +17,13 @@ WORKS = Entry(
 )
 WORKS_WITH_PING = WORKS.variant("{addresses}, {summary}; it should answer ping")
 WORKS_EXCEPT_PING = WORKS.variant("{addresses}, {summary}; but ping is not answered")
-NO_FAULT = WORKS.variant("no fault found; traffic was not checked{ignored}")
+NO_FAULT = WORKS.variant("no fault found; traffic was not checked{caveats}")
 CONNECTED = WORKS.variant(
-    "no fault found; {connected} of {services} accepted a connection from here{ignored}"
+    "no fault found; {connected} of {services} accepted a connection from here{caveats}"
 )
 CONNECTED_INSIDE = WORKS.variant(
     "no fault found, but clients were not checked: this is {insider}, so its connections test "
-    "only a service proxy{ignored}"
+    "only a service proxy{caveats}"
 )
 POOL_VALID = WORKS.variant("{usage}")
 NODE_ANNOUNCES = WORKS.variant("it announces {counts}")

@@ -431,8 +431,8 @@ TARGET_PORT_NOT_DECLARED = Entry(
     "{port} leads to port {target} of its Pods, which declare only {declared:some}",
     (_CORRECT_TARGET,),
     meaning=(
-        "The Pods declare ports, but not `targetPort`. They may listen on it nevertheless. It is "
-        "a warning if `--connect` fails."
+        "The Pods declare ports, but not `targetPort`. The Service is in doubt until that port "
+        "answers a probe. It is a warning if `--connect` fails."
     ),
     remedy="Set `targetPort`; without it, the Service's own port number is used.",
     is_suspect=True,

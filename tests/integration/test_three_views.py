@@ -1,0 +1,67 @@
+"""The situations of `explain`'s unit tests get one verdict from `explain`, `status` and `ui`."""
+
+import asyncio
+import re
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+from tests.support.serving import save
+from tests.support.three_views import WEB, three_views
+from tests.unit.diagnostics.explain import test_backends, test_saved_clusters
+from tests.unit.diagnostics.explain.test_backends import HTTP, backend, web
+from tests.unit.diagnostics.explain.test_checks import BARE, OURS
+from tests.unit.diagnostics.explain.test_saved_clusters import HEALTHY, event
+
+from ferrolb.diagnostics.collect import FileSource
+
+pytestmark = pytest.mark.rule("ASK-1", "ASK-30", "UI-1")
+
+SIGNS = {"ok": "ok", "inDoubt": "warning", "failing": "error"}
+CHANGED = {test_saved_clusters: HEALTHY, test_backends: [*OURS, web(8080), backend(HTTP)]}
+"""The cluster to which a module's tests add their objects, if not OURS."""
+
+
+def object_lists(test):
+    """Yield the lists of objects among a test's parameters."""
+    for mark in getattr(test, "pytestmark", ()):
+        if mark.name == "parametrize":
+            names, rows = mark.args
+            for row in rows:
+                values = (
+                    {names: row} if isinstance(names, str) else dict(zip(names, row, strict=True))
+                )
+                yield from (values[name] for name in {"objects", "changes", "policies"} & {*values})
+
+
+def situations():
+    for path in sorted(Path(test_backends.__file__).parent.glob("test_*.py")):
+        module = import_module(f"{test_backends.__package__}.{path.stem}")
+        for name, test in vars(module).items():
+            for number, objects in enumerate(object_lists(test) if callable(test) else ()):
+                whole = objects if BARE[0] in objects else [*CHANGED.get(module, OURS), *objects]
+                if any(one["kind"] == "Service" for one in whole):
+                    yield pytest.param(whole, id=f"{name}-{number}")
+    rival = [event("StatusOverwritten", "by k3s"), event("StatusSettled", "ended", at="00:20")]
+    yield pytest.param([*HEALTHY, *rival], id="a rival has stopped")
+
+
+SITUATIONS = [*situations()]
+
+
+def test_the_situations_are_found():
+    assert len(SITUATIONS) > 150
+
+
+@pytest.mark.parametrize("objects", SITUATIONS)
+def test_all_views_agree_and_only_a_faultless_service_is_green(tmp_path, objects):
+    views = asyncio.run(three_views(FileSource(save(tmp_path, objects))))
+    health = views.status.details["services"]["health"].get(str(WEB))
+    if health is None:
+        assert views.explained.code in {"notLoadBalancer", "otherClass"}
+        return
+    assert views.explained.details["health"] == health
+    # the signs before the verdict, and in the Service's row
+    signs = re.findall(r'(?:id="verdict"|label="State").*?class="icon (\w+)', views.html("service"))
+    assert {*signs} == {views.explained.tone} == {SIGNS[health]}
+    assert health == "ok" or views.status.tone != "ok"

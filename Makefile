@@ -225,6 +225,11 @@ docs: $(STAMP) ## Write the generated parts of docs/
 	$(BIN)/python scripts/generate_codes.py
 	$(BIN)/python scripts/generate_reference.py
 
+screenshot: $(STAMP) ### retake docs/ui.png in Chromium, which it installs; needs no lab
+	scripts/setup.sh $(VENV) browser
+	@$(IN_VENV) $(BIN)/pytest -q tests/ui/test_bad_day.py -k "first_screen and 1000"
+	cp build/screenshots/ui-1000.png docs/ui.png
+
 deploy: $(STAMP) ### write the generated files below deploy/ and charts/
 	$(BIN)/python scripts/generate_monitoring.py
 	$(BIN)/python scripts/generate_deploy.py

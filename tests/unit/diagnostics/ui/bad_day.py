@@ -1,4 +1,7 @@
-"""A saved cluster with long names, 53 Services, two routers and one dead speaker."""
+"""A saved cluster with long names, 53 Services, two routers and one dead speaker.
+
+`make screenshot` shows it in docs/ui.png.
+"""
 
 from tests.support.cluster import advertisement, node, pool
 from tests.support.night import line
@@ -6,12 +9,15 @@ from tests.support.routing import bfd_object, bgp_ad, peer_object
 from tests.support.serving import save
 from tests.unit.diagnostics.explain.test_checks import NOON, OURS, facts, obj, pod, waiting
 
+from ferrolb import __version__
+
 NODES = tuple(f"worker-{number}.rack-a.frankfurt.example.internal" for number in (1, 2, 10))
 FIRST, DEAD, LAST = NODES
 LONG_IP = "2001:db8:1234:5678:9abc:def0:1234:5601"
 ETH0 = {"name": "eth0", "subnets": ["192.168.100.0/24", "2001:db8:1234:5678::/64"]}
 SHOP = "customer-checkout-production"
 MOVED = 24
+IMAGE = f"ferrolb:{__version__}"
 
 
 def session(peer, address, **fields):
@@ -71,11 +77,14 @@ def objects():
     ]
     return [
         *(node(name) for name in NODES),
-        pod("controller", FIRST),
-        *(pod("speaker", at, waiting="CrashLoopBackOff" * (at == DEAD)) for at in NODES),
-        facts(FIRST, interfaces=[ETH0], sessions=up),
-        facts(DEAD, interfaces=[ETH0], sessions=up),
-        facts(LAST, interfaces=[ETH0], sessions=[no_bfd, down]),
+        pod("controller", FIRST, image=IMAGE),
+        *(
+            pod("speaker", at, image=IMAGE, waiting="CrashLoopBackOff" * (at == DEAD))
+            for at in NODES
+        ),
+        facts(FIRST, version=__version__, interfaces=[ETH0], sessions=up),
+        facts(DEAD, version=__version__, interfaces=[ETH0], sessions=up),
+        facts(LAST, version=__version__, interfaces=[ETH0], sessions=[no_bfd, down]),
         pool("office-network-frankfurt", "192.168.100.90-192.168.100.139", f"{LONG_IP[:-1]}0/124"),
         pool("dns", "192.168.100.200/32", autoAssign=False),
         pool("routed", "198.51.100.0/28", autoAssign=False),

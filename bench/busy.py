@@ -69,7 +69,7 @@ def _measure_cpu(trial: Trial, cluster: "_Cluster") -> None:
         pods = cluster.replace_pods([links], seconds=trial.sizes.seconds)
         ended, after = time.monotonic(), cluster.cpu_s(node)
     at_rest = (between - before) / (rested - began)
-    for_pods_s = after - between - at_rest * (ended - rested)
+    for_pods_s = max(0.0, after - between - at_rest * (ended - rested))  # noise may exceed it
     _record(trial, "cpu_share", 100 * at_rest)
     _record(trial, "pod_cpu_ms", 1000 * for_pods_s / pods)
     time.sleep(_POD_S)  # the Pods' links are being deleted

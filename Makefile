@@ -39,7 +39,7 @@ with_kubernetes = FERROLB_KUBERNETES=$(1) FERROLB_ENVTEST_DIR=$(call programs_of
 # Runs the tests in some folders; with ARGS just `pytest ARGS`.
 run_tests = $(IN_VENV) $(if $(ARGS),$(BIN)/pytest $(ARGS),scripts/test.sh $(1))
 RUN_PYTEST = $(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rsf $(ARGS)
-LONG := FERROLB_TEST_PROFILE=long
+LONG := FERROLB_TEST_PROFILE=long FERROLB_TEST_PERCENT=$(PERCENT)
 NODES = can-run-nodes envtest-build manifests $(IMAGE)
 
 # The parts of test-all, each with what it needs (scripts/run_parts.py).
@@ -315,7 +315,7 @@ test-kubeadm-long: can-run-nodes $(IMAGE) ## [45 min, go, nodes, micromamba] kub
 	for version in $(BEFORE_OLDEST) $(OLDEST); do \
 	  export $(call with_kubernetes,$$version); scripts/build_envtest.sh; scripts/build_nodes.sh backend kube-scheduler kubelet kubeadm; \
 	done
-	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(call with_kubernetes,$(BEFORE_OLDEST)) \
+	@$(IN_VENV) $(LONG) FERROLB_IMAGE=$(IMAGE) $(call with_kubernetes,$(BEFORE_OLDEST)) \
 	  FERROLB_UPGRADE_DIR=$(call programs_of,$(OLDEST)) $(BIN)/pytest -vs -rsf --durations=0 tests/kubeadm/test_long.py $(ARGS)
 
 test-newest: ## [40 min, go, nodes] envtest, test-nodes, test-kubernetes and test-kubeadm on Kubernetes 1.37
@@ -343,12 +343,21 @@ test-publish: can-run-nodes envtest-build ## [5 min, go, nodes] publish, verify,
 test-pythons: setup ## [5 min, micromamba] the commands' tests with conda-forge's oldest and newest supported Python; PYTHONS=3.13
 	@$(IN_VENV) scripts/test_pythons.sh $(PYTHONS)
 
-# The repetitions and variants that CI leaves out, without the files that have a suite of their own.
-IN_OTHER_SUITES := $(addprefix tests/,envtest/test_healthy envtest/test_vip \
-  $(addprefix lab/test_,churn file_edits forwarding one_address planned_upgrade replies vip_members) \
-  $(addprefix nodes/test_,bfd bgp busy_rollouts forwarding from_frr_k8s last_valid manifests placement))
-VARIANTS := $(LONG) PYTEST_ADDOPTS="$(addprefix --deselect=,$(IN_OTHER_SUITES))"
+# The files in some folders that the long profile adds to, without those that have a suite of their own.
+IN_OTHER_SUITES := $(patsubst %,tests/%.py,$(addprefix envtest/test_,healthy vip vip_systemd) \
+  $(addprefix lab/test_,churn file_edits forwarding forwarding_upgrade one_address planned_upgrade replies vip_members))
+with_variants = $(filter-out $(IN_OTHER_SUITES),$(sort $(shell grep -rlE --include='test_*.py' 'support\.repetitions|mark\.long' $(1))))
 
-test-variants: ; @$(VARIANTS) $(MAKE) -k test test-simulation test-tools ## [50 min, lab] all repetitions of test, test-simulation and test-tools
-test-variants-lab: ; @$(VARIANTS) $(MAKE) test-lab ## [50 min, go, lab] test-lab with all routers and faults
-test-variants-real: ; @$(VARIANTS) $(MAKE) -k envtest test-nodes test-kubernetes ## [50 min, go, nodes] all variants, and the whole contract, on a real API server and real nodes
+test-variants: kubectl manifests ## [50 min] the repetitions and variants of the tests in memory
+	@$(LONG) $(call run_tests,$(call with_variants,$(QUICK) $(SIMULATIONS)))
+
+test-variants-lab: lab-programs manifests ## [50 min, go, lab] those of test-lab and test-tools, with all routers and faults
+	@$(LONG) EXTRA_WORKERS=1 $(call run_tests,$(call with_variants,$(LABS) $(TOOLS)))
+
+# CI runs these on the dev API server.
+ON_DEV_SERVER := tests/contract tests/lab/test_speakers.py tests/tools/demo/test_demo.py \
+  tests/integration/test_{controller,l2_status,request_counts,not_announced}.py
+
+test-variants-real: $(NODES) ## [30 min, go, nodes] those on a real API server and real nodes, and the whole contract
+	@$(LONG) FERROLB_TEST_API=real $(call run_tests,$(call with_variants,tests/envtest) $(ON_DEV_SERVER))
+	@$(LONG) $(RUN_PYTEST) -m long tests/nodes/test_{installers,manual,vip}.py

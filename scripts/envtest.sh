@@ -10,10 +10,5 @@ if [ $# -gt 0 ]; then
 fi
 
 tests=(tests/envtest tests/roles tests/integration/test_manifest.py tests/e2e)
-if [ "${FERROLB_TEST_PROFILE:-}" = long ]; then # CI runs these on the dev API server
-  tests+=(tests/integration/test_{controller,l2_status,request_counts,not_announced}.py tests/lab/test_speakers.py tests/tools/demo/test_demo.py)
-  tests+=(tests/contract)
-else # what the programs rely on most
-  tests+=(tests/contract/test_{custom_resources,leases,service_status,writes}.py)
-fi
+tests+=(tests/contract/test_{custom_resources,leases,service_status,writes}.py) # what the programs rely on most
 exec scripts/test.sh "${tests[@]}"

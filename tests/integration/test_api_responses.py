@@ -16,7 +16,7 @@ from datetime import UTC, datetime
 import hpack
 import pytest
 from hyperframe.frame import DataFrame, Frame, HeadersFrame, SettingsFrame
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import IS_LONG, amount
 from tests.support.tls import pem, serving, signed
 
 from ferrolb.platform import kube
@@ -167,7 +167,7 @@ def damaged(data, draw):
 
 async def test_damaged_and_wrongly_compressed_responses(server):
     draw, packed = random.Random(1), gzip.compress(BODY, mtime=0)
-    for _ in range(2000 if IS_LONG else 60):
+    for _ in range(amount(60, long=2000)):
         body = draw.choice([BODY, packed, packed[:20], damaged(packed, draw), zlib.compress(BODY)])
         coding = draw.choice([b"identity", b"gzip", b"gzip", b"deflate", b"br", b"gzip," * 99])
         status = draw.choice([100, 101, 200, 200, 200, 204, 304, 401, 403, 429, 503, 999])

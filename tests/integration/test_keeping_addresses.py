@@ -12,8 +12,9 @@ from tests.fakes.memory_api import merge
 from tests.support.cluster import running_cluster, service, wait_until
 from tests.support.examples import blocks
 from tests.support.pool_rules import pool_object
+from tests.support.repetitions import amount
 
-ORDERS = 3 if os.environ.get("FERROLB_TEST_PROFILE") == "long" else 1
+ORDERS = amount(1, long=3)
 LAN = pool_object("lan", "10.1.0.0/23", "fd00::/64")
 CLASS = "io.cilium/l2-announcer"
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 from tests.integration.test_api_responses import BODY, damaged, server  # noqa: F401
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 from tests.unit.cli.test_plan_limits import MERGES
 
 from ferrolb.platform import kube
@@ -103,7 +103,7 @@ async def test_any_value_in_any_field(kubeconfig, part):
 async def test_a_file_that_is_cut_anywhere_or_damaged(kubeconfig):
     whole, draw = kubeconfig.written(), random.Random(1)
     files = [whole[:size] for size in range(len(whole))]
-    files += [damaged(whole, draw) for _ in range(10_000 if IS_LONG else 200)]
+    files += [damaged(whole, draw) for _ in range(amount(200, long=10_000))]
     assert {bytes, kube.ConfigError} <= {type(await kubeconfig.use(data)) for data in files}
 
 

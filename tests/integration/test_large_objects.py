@@ -1,7 +1,6 @@
 """No Service is so large that the controller neglects the others."""
 
 import json
-import os
 import time
 import urllib.request
 
@@ -11,11 +10,9 @@ from tests.support.checking import ask
 from tests.support.cluster import free_port, pool, running_cluster, service
 from tests.support.large_services import large_services
 
-IS_LONG = os.environ.get("FERROLB_TEST_PROFILE") == "long"
-
 
 @pytest.mark.alone
-@pytest.mark.skipif(not IS_LONG, reason="long; tests/unit has the decisions on these objects")
+@pytest.mark.long  # tests/unit has the decisions on these objects
 @pytest.mark.skipif(wanted_kind() is Kind.DEV, reason="such objects stall the dev server itself")
 def test_a_new_service_gets_its_address_within_two_seconds(tmp_path):
     port, delays = free_port(), {}

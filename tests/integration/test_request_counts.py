@@ -15,9 +15,9 @@ from tests.support.cluster import (
     service,
     wait_until,
 )
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
-COUNT = 1000 if IS_LONG else 600
+COUNT = amount(600, long=1000)
 """More than one page of a list."""
 STATUS = "services/status"
 POOL_STATUS = "ipaddresspools/status"

@@ -25,19 +25,20 @@ from tests.kubeadm.manual import ON_CGROUP_V1, Administrator, on_each
 from tests.kubeadm.measuring import reading, reboot, staying
 from tests.kubeadm.new_service import NewService
 from tests.nodes import releases
+from tests.support.repetitions import amount
 
 from ferrolb.sandbox.envtest import find_binaries
 
 pytestmark = pytest.mark.alone
 
-TRIALS = 5
+TRIALS = amount(1, long=5)
 AWAY_S = 3.0
 """The most that the API may be away when a node hands the address over."""
 SERVED_S = 5.0
 """From the creation of a Service until every kube-proxy serves it."""
 ELECTED_S = 10.0
 """From a node's end until the API takes writes. etcd may need an election, or two."""
-BUSY_S = 300
+BUSY_S = amount(60, long=300)
 NO_COREDNS = "CoreDNSUnsupportedPlugins,CoreDNSMigration"
 """The checks of `kubeadm upgrade` that fail without it."""
 SPARES = ("n5", "n6", "n7")

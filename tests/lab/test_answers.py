@@ -34,7 +34,7 @@ from tests.support.lab_faults import (
 from tests.support.lab_router import HAS_ROUTER, RoutedCluster
 from tests.support.lab_tenant import NETWORK, NETWORK_POLICIES
 from tests.support.lab_trial import Trial, run_together
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import IS_LONG, amount
 
 from ferrolb.sandbox.lab import Lab, LabOptions
 
@@ -56,7 +56,7 @@ IN_LAB = [one for one in SAMPLE if not one.is_only_in_objects]
 """`tests/integration/test_remedies.py` has the others."""
 ALONE = [with_faults(one) for one in FAULTS if IS_LONG or one in IN_LAB]
 PAIRS = [
-    with_faults(*pair) for pair in random.Random(1).sample(possible_pairs(), 80 if IS_LONG else 2)
+    with_faults(*pair) for pair in random.Random(1).sample(possible_pairs(), amount(2, long=80))
 ]
 SOUND = [Trial(name=name, given=given) for name, given in HEALTHY.items()][:: 1 if IS_LONG else 2]
 AS_INTENDED = [

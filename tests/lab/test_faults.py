@@ -13,12 +13,12 @@ import pytest
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import ASKING_S, FAILOVER_S, LabCluster, assert_kept, restricting
 from tests.support.lab_judge import PatientJudge
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 from ferrolb.protocols.arp_ndp import ROUNDS
 from ferrolb.sandbox.lab import Lab, LabOptions, doubles
 
-OUTAGE_S = 600.0 if IS_LONG else 20.0
+OUTAGE_S = amount(20, long=600)
 HEALED_S = 65.0
 """Dead members are asked every 60 s whether they live."""
 
@@ -113,7 +113,7 @@ def test_restart_of_a_speaker_that_does_not_own_the_address_claims_nothing(clust
     other = sorted(NODES - {owner})[0]
     witness = judge.witness
     began = time.monotonic()
-    for _ in range(3 if IS_LONG else 1):
+    for _ in range(amount(1, long=3)):
         judge.fault("kill", other)
         judge.revive("kill", other)
     for ip in addresses:

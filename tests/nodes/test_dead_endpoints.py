@@ -8,13 +8,13 @@ from random import Random
 import pytest
 from tests.nodes import deaths
 from tests.support.cluster import wait_until
+from tests.support.repetitions import amount
 
 from ferrolb.decisions.dead_nodes.verdicts import MEMORY_S
 
 pytestmark = pytest.mark.alone
 
-CUTS = 20
-CUT_S = (4, 6, 11, 11, 20)
+CUTS_S = (4, 6, 11, 11, 20) * amount(1, long=4)
 RESTORED_S = 15
 CABLE = ("api-freeze", "port-down")
 """The lab's way to the API server is not by the cable."""
@@ -43,7 +43,7 @@ def test_no_mark_outlasts_a_cut_cable_for_long(cluster, reports_of_n3):
     app = (deaths.on_each_node("dropped"), deaths.exposed("dropped", ip, labels=deaths.LABEL))
     cluster.apply(*deaths.configuration(), *app)
     figures = []
-    for cut_s in Random(0).sample(CUT_S * (CUTS // len(CUT_S)), CUTS):
+    for cut_s in Random(0).sample(CUTS_S, len(CUTS_S)):
         deaths.wait_served(cluster, [url])
         if "NodesSilent" in reports_of_n3.read():
             sys.stdout.write("n3 has reached the API before the other nodes, as in a partition\n")

@@ -10,7 +10,6 @@ from tests.nodes.traffic import WEB, WEB_POOL
 from tests.support.cluster import pool, service, wait_until
 from tests.support.installers import FIRST_POOLS, Helm, write_overlay
 from tests.support.lab_cluster import LabCluster
-from tests.support.repetitions import IS_LONG
 
 pytestmark = pytest.mark.alone
 
@@ -75,7 +74,7 @@ def test_one_helm_install_with_pools_serves_traffic(bare):
 
 
 @pytest.mark.rule("DEP-4")
-@pytest.mark.skipif(not IS_LONG, reason="left to the long profile")
+@pytest.mark.long
 def test_kustomize_with_components_serves_traffic(bare, tmp_path):
     images = [{"name": "localhost/ferrolb", "newTag": TAG}]
     components = ("high-availability", "network-policies", "webhooks")

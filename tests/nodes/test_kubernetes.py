@@ -33,8 +33,6 @@ TESTS = (
     "preserve UDP traffic when server pod cycles for a LoadBalancer service on different nodes",
     "have session affinity work for LoadBalancer service with Local traffic policy",
     "work for type=LoadBalancer",
-)
-VARIANTS = (
     "change the type and ports of a UDP service",
     "preserve UDP traffic when server pod cycles for a LoadBalancer service on the same nodes",
     "have session affinity work for LoadBalancer service with Cluster traffic policy",
@@ -42,7 +40,6 @@ VARIANTS = (
     "target all nodes with endpoints",
     "work from pods",
 )
-"""For the long profile: the same with another protocol, policy or client."""
 SLOW = (
     "rolling update with externalTrafficPolicy=Cluster",
     "rolling update with externalTrafficPolicy=Local",
@@ -140,11 +137,11 @@ def run_tests(cluster: LabCluster, focus: str, *arguments: str) -> dict[str, str
 
 def test_every_test_of_load_balancers_is_listed(cluster):
     found = run_tests(cluster, "should", "-ginkgo.dry-run")
-    assert len(found) == len(TESTS + VARIANTS + SLOW + CANNOT_PASS), found
+    assert len(found) == len(TESTS + SLOW + CANNOT_PASS), found
 
 
 def test_kubernetes_own_tests_of_load_balancers_pass(cluster):
-    chosen = SLOW + TESTS + VARIANTS if IS_LONG else TESTS
+    chosen = SLOW + TESTS if IS_LONG else TESTS
     with ThreadPoolExecutor(AT_ONCE) as threads:
         results = [*threads.map(lambda focus: run_tests(cluster, focus), chosen)]
     failed = {name: how for result in results for name, how in result.items() if how != "passed"}

@@ -16,7 +16,7 @@ from tests.fakes.virtual_time import run_virtual
 from tests.support.cluster import node, service
 from tests.support.file_edits import APPLY_S, BGP, LAYER2, SERVICES, Editor, Pruning, key_of
 from tests.support.memory_cluster import OWN, MemoryCluster
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 from tests.support.webhook_caller import configuration
 
 from ferrolb.decisions.admission import RULES, Review, decide
@@ -25,7 +25,7 @@ from ferrolb.diagnostics.plan import Target, answer_plan
 
 EDITS = 10
 """Made to each file, one after the other."""
-FILES = 200 if IS_LONG else 3
+FILES = amount(3, long=200)
 SETTLE_S = 9
 ORDER = "the exact order in which Services get free addresses"
 

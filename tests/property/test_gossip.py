@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.support.gossip_network import GossipNetwork, address_of, claim, keyring_of
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 from ferrolb.model import NodeName
 from ferrolb.protocols.codec import Reader, WireError
@@ -366,7 +366,7 @@ def claim_nobodies(network, count):
 
 
 @pytest.mark.rule("L1")
-@pytest.mark.parametrize("seed", range(6 if IS_LONG else 2))
+@pytest.mark.parametrize("seed", range(amount(2, long=6)))
 def test_false_members_do_not_hide_a_refutation_or_a_crash(seed):
     network = GossipNetwork(seed=seed)
     hosts = network.cluster(3)

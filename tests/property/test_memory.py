@@ -9,7 +9,7 @@ from random import Random
 
 import pytest
 from tests.support.last_valid import Cluster, made
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 POOL = "IPAddressPool"
 PEER = "BGPPeer"
@@ -111,7 +111,7 @@ def announced_ways(cluster):
     return ways
 
 
-@pytest.mark.parametrize("seed", range(600 if IS_LONG else 60))
+@pytest.mark.parametrize("seed", range(amount(60, long=600)))
 def test_memory_only_prolongs(seed):
     author = Author(seed)
     cluster = Cluster(*author.first_file())

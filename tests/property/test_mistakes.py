@@ -9,7 +9,7 @@ from copy import deepcopy
 import pytest
 from tests.support.announcing import match
 from tests.support.last_valid import Cluster, key_of, made
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 ADDRESSES = ("10.0.0.1", "10.0.1.1", "10.0.2.1", "10.0.3.1")
 BAD_SELECTOR = [{"matchExpressions": [{"key": "rack", "operator": "Is"}]}]
@@ -114,7 +114,7 @@ def commit(rng, objects):
     return mistakes, valid
 
 
-@pytest.mark.parametrize("seed", range(300 if IS_LONG else 20))
+@pytest.mark.parametrize("seed", range(amount(20, long=300)))
 def test_only_the_valid_part_of_a_commit_has_an_effect(seed):
     rng = random.Random(seed)
     objects = list(configuration(rng))

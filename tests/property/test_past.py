@@ -10,7 +10,7 @@ from tests.fakes.memory_network import replace_sockets
 from tests.fakes.virtual_time import run_virtual
 from tests.property.test_plan import Author, RuleAuthor, compare
 from tests.support.night import FAULTS, Night, Output, ask, ask_status, now
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 from ferrolb.diagnostics.history.repeating import repeat
 
@@ -42,7 +42,7 @@ async def spend_night(output, monkeypatch, random):
 
 
 @pytest.mark.rule("PAST-1")
-@pytest.mark.parametrize("seed", range(10 if IS_LONG else 1))
+@pytest.mark.parametrize("seed", range(amount(1, long=10)))
 def test_cause_and_moment_of_twenty_faults_in_a_night(seed, monkeypatch, tmp_path):
     output = Output()
     happened = run_virtual(spend_night(output, monkeypatch, Random(seed)))
@@ -71,7 +71,7 @@ def test_cause_and_moment_of_twenty_faults_in_a_night(seed, monkeypatch, tmp_pat
 def test_the_recorded_inputs_give_the_recorded_results_in_random_clusters(monkeypatch):
     replace_sockets(monkeypatch)
     counts, different = Counter(), []
-    for seed in range(60 if IS_LONG else 3):
+    for seed in range(amount(3, long=60)):
         output = Output()
         run_virtual(compare(seed, Counter(), RuleAuthor if seed % 3 == 2 else Author))
         for _, record in (entry for log in output.logs() for entry in log.entries):

@@ -11,7 +11,7 @@ from tests.fakes.memory_network import replace_sockets
 from tests.fakes.virtual_time import run_virtual
 from tests.support.cluster import advertisement, node, pool, service
 from tests.support.memory_cluster import NOWHERE, OWN, MemoryCluster
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 from ferrolb.diagnostics.collect import ApiSource, Intent, Survey, read_change
 from ferrolb.diagnostics.plan import Target, answer_plan
@@ -20,7 +20,8 @@ from ferrolb.model import EXCLUDE_LABEL
 
 CHANGES = 10
 """Made to each cluster, one after the other."""
-BATCHES, CLUSTERS = (10, 100) if IS_LONG else (1, 8)
+BATCHES = amount(1, long=10)
+CLUSTERS = amount(8, long=100)
 OBJECT_S = 2**-6
 """Between two objects of one `kubectl apply`."""
 SETTLE_S = 9

@@ -15,7 +15,7 @@ from tests.property.test_plan import (
 )
 from tests.support.cluster import advertisement, node, pool, service
 from tests.support.memory_cluster import NOWHERE, MemoryCluster
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 from ferrolb.diagnostics.collect import Intent
 from ferrolb.diagnostics.plan import Target
@@ -89,6 +89,6 @@ async def compare(seed, counts):
 def test_a_plan_lists_exactly_where_addresses_are_then_placed(monkeypatch):
     replace_sockets_with_segment(monkeypatch)
     counts = Counter()
-    for seed in range(100 if IS_LONG else 5):
+    for seed in range(amount(5, long=100)):
         run_virtual(compare(seed, counts))
     assert {"addressMoved", "addressAssigned", "addressChanged"} <= counts.keys()

@@ -14,7 +14,7 @@ from tests.support.ownership.generator import story_at
 from tests.support.ownership.stored import read
 from tests.support.ownership.story import parse_story
 from tests.support.ownership_world import ping_interval_s, started, time_to_move
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 from ferrolb.decisions.election import MARK, PROTOCOL, Report, with_report
 from ferrolb.decisions.failover.speakers import _position
@@ -123,7 +123,7 @@ def test_a_physical_node_cut_off_from_virtual_ones_speaks_in_time():
 
 def test_no_generated_story_marks_a_node_that_a_watcher_reaches():
     marks = []
-    for story in map(story_at, range(2000 if IS_LONG else 40)):
+    for story in map(story_at, range(amount(40, long=2000))):
         steps = tuple(step for step in story.steps if step.kind not in {"clients", "arping"})
         marks += ((mark, str(story)) for mark in marks_of(replace(story, steps=steps)))
     assert marks

@@ -2,11 +2,11 @@
 
 import pytest
 from tests.support.forwarding_world import FAULTS, settled
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 from ferrolb.model import FaultCause, ProbeOutcome
 
-pytestmark = pytest.mark.parametrize("seed", range(20 if IS_LONG else 2))
+pytestmark = pytest.mark.parametrize("seed", range(amount(2, long=20)))
 
 
 class TestNothingMoves:

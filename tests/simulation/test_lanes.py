@@ -2,11 +2,11 @@
 
 import pytest
 from tests.support.forwarding_world import FAULTS, World, settled
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 from ferrolb.model import FaultCause, ProbeOutcome
 
-pytestmark = pytest.mark.parametrize("seed", range(20 if IS_LONG else 1))
+pytestmark = pytest.mark.parametrize("seed", range(amount(1, long=20)))
 
 ALL = ("n1", "n2", "n3")
 

@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 from tests.support.ownership_pairs import Clients
 from tests.support.ownership_world import Network, Setup, World, add_service
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
-SEEDS = range(10 if IS_LONG else 2)
+SEEDS = range(amount(2, long=10))
 
 
 def cluster(nodes, annotation="none", seed=0):

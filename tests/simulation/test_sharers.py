@@ -7,7 +7,7 @@ import pytest
 from tests.support.announcing import ends
 from tests.support.builders import make_service
 from tests.support.ownership_world import Setup, World, time_to_move
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 from ferrolb.decisions.announce import Sharers
 from ferrolb.decisions.election import elect
@@ -38,7 +38,7 @@ class SharingWorld(World):
         return (set.intersection(*each) or each[0]) if each else set()
 
 
-@pytest.mark.parametrize("seed", range(400 if IS_LONG else 12))
+@pytest.mark.parametrize("seed", range(amount(12, long=400)))
 def test_one_suitable_node_answers_and_each_event_moves_the_address_at_most_once(seed):
     rng, world = Random(seed), SharingWorld(Setup(seed=seed, nodes=4, addresses=1))
     ip, names = world.addresses[0], list(world.nodes)

@@ -29,7 +29,7 @@ from typing import Any, Final
 import httpx2
 import pytest
 from tests.fakes import forking_devserver
-from tests.support.repetitions import IS_LONG, variants
+from tests.support.repetitions import amount, variants
 
 from ferrolb.platform.timeouts import timeout
 
@@ -40,7 +40,7 @@ OBJECTS: Final = 4
 """Of each kind, for each writer."""
 MAX_WRITES: Final = 300
 """Acknowledged before a kill; counted, since a busy machine makes few in any time."""
-LOADS: Final = 18 if IS_LONG else 6
+LOADS: Final = amount(6, long=18)
 """Kills under load, for each seed. After every third one comes one in the start."""
 START_S: Final = 0.15
 """More than a start takes."""

@@ -8,10 +8,13 @@ from tests.nodes.conftest import MANIFEST, PATIENCE, TAG, running_nodes, wait_in
 from tests.nodes.releases import RELEASES, manifest_of, write_image
 from tests.nodes.traffic import asked_meanwhile, serve_web, unbroken
 from tests.support.cluster import advertisement, pool, service, wait_until
+from tests.support.repetitions import amount
 
 pytestmark = pytest.mark.alone
 
-EARLIER = [release for release in reversed(RELEASES) if release != TAG]
+*LATER, FIRST = (release for release in reversed(RELEASES) if release != TAG)
+EARLIER = [*LATER[: amount(2, long=len(LATER))], FIRST]
+"""At its shortest, the suite takes the last two releases and the first."""
 WITHOUT_RECORDS = ("2b5a57b", "3294fa1", "0.2.0", "0.3.0", "0.4.0", "0.5.0")
 WITH_RECORDS = [release for release in EARLIER if release not in WITHOUT_RECORDS]
 """Beside these releases no address moves, so no connection may break."""

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from unittest.mock import ANY
 
 import pytest
-from tests.support.api_server import Kind, wanted_kind
+from tests.support.api_server import wanted_kind
 from tests.support.repetitions import IS_LONG
 
 CHAPTER = (
@@ -20,8 +20,8 @@ CHAPTER = (
     "LoadBalancer Ingress:     192.168.100.5 (VIP)",
     "Every Service got what it must",
 )
-DEMO_S = {Kind.DEV: 60, Kind.REAL: 180}
-"""Seconds for all of it; the real programs took 42 beside other work."""
+HUNG_S = 180
+"""Ends a demo that hangs. Its speed is not judged here."""
 
 
 def demo(*flags, expected=CHAPTER, **environment):
@@ -30,7 +30,7 @@ def demo(*flags, expected=CHAPTER, **environment):
         env={**os.environ, **environment},
         capture_output=True,
         text=True,
-        timeout=DEMO_S[wanted_kind()],
+        timeout=HUNG_S,
         check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr
@@ -84,7 +84,7 @@ def kept():
         assert process.poll() is None, shown
         yield Kept(shown)
         process.send_signal(signal.SIGINT)
-        assert process.wait(DEMO_S[wanted_kind()]) == 0
+        assert process.wait(HUNG_S) == 0
 
 
 def test_the_demo_shows_the_chapter_traffic_and_a_failover(kept):

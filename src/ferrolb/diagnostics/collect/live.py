@@ -110,7 +110,9 @@ class LiveSource(ApiSource):
             with suppress(msgspec.DecodeError, UnicodeDecodeError):
                 meta = _HEAD.decode(item).metadata
                 objects[meta.namespace, meta.name] = item.copy()
-        return objects, asyncio.create_task(self._follow(resource, query, objects, listing.version))
+        watch = asyncio.create_task(self._follow(resource, query, objects, listing.version))
+        watch.add_done_callback(self._on_watch_end)
+        return objects, watch
 
     async def _follow(
         self, resource: Resource, query: Query, objects: _Objects, version: str
@@ -123,7 +125,9 @@ class LiveSource(ApiSource):
             raise SurveyError("notWatchable", f"You may not watch {resource.plural}.") from error
         except (ApiError, msgspec.DecodeError, UnicodeDecodeError, RecursionError):
             pass  # the next list reports the cause, if it lasts
-        finally:
+
+    def _on_watch_end(self, watch: asyncio.Task[None]) -> None:
+        if not watch.cancelled():
             self.lost_watches += 1
             self.changed.set()
 

@@ -56,6 +56,8 @@ def test_an_address_leaves_a_node_that_stops_serving(tmp_path, mode):
             wait_all_serving(cluster)
             # or n1, without its rules, would route to the former owner for some seconds
             cluster.lab.exec("n1", ["ip", "neighbour", "flush", IP])
+            if fault == "no-rules" and mode is ProxyMode.IPTABLES:
+                cluster.lab.fault("stop", "kube-proxy-n1")  # it would restore them within 30 s
             seconds = seconds_until_served(cluster, fault, "n1", IP)
             sys.stdout.write(f"{mode} {fault}: served after {seconds:.1f} s\n")
             wait_until(

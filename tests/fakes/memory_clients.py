@@ -12,6 +12,7 @@ from ferrolb.platform import clock
 from ferrolb.platform.kube import (
     AlreadyExistsError,
     ForbiddenError,
+    InvalidError,
     NotFoundError,
     PatchType,
     UnreachableError,
@@ -62,10 +63,12 @@ class Server(MemoryApi):
 
 def _with_additions(obj, steps):
     for step in steps:
+        *way, name = step["path"].split("/")[1:]
+        parent = reduce(lambda part, key: part[int(key) if key.isdigit() else key], way, obj)
         if step["op"] == "add":
-            *way, name = step["path"].split("/")[1:]
-            parent = reduce(lambda part, key: part[int(key) if key.isdigit() else key], way, obj)
             parent[name] = step["value"]
+        elif (step["op"], step["value"]) != ("test", parent.get(name)):
+            raise InvalidError(f"this step fails: {step}", code=422)
     return obj
 
 

@@ -249,3 +249,9 @@ async def test_a_failed_write_is_counted_and_logged_with_its_queue(plural, queue
         disturb(cluster, "patch", f"/{plural}/", error=outage())
         assert "count c1 metallb_k8s_client_update_errors_total" in await cluster.after(AT_ONCE_S)
     assert {line["queue"] for line in log.lines if "queue" in line} == {queue}
+
+
+@in_virtual_time
+async def test_an_invalid_pool_is_logged_under_metallbs_name_for_its_reconciler(log):
+    async with running(CONTROLLER, spec(POOL, addresses=["none"]), {WEB: None}):
+        assert {line["controller"] for line in log.lines if "error" in line} == {"PoolReconciler"}

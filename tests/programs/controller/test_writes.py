@@ -18,6 +18,7 @@ from tests.programs.cluster import (
 from tests.programs.controller.requests import OUTAGE, outage, pauses_between, times_of
 from tests.programs.objects import (
     BGP,
+    CALLED,
     IP,
     PEER,
     POOL,
@@ -28,6 +29,7 @@ from tests.programs.objects import (
     SHARING,
     TWO_ADDRESSES,
     WEB,
+    WEBHOOKS,
     annotated,
     assigned,
     flags,
@@ -40,6 +42,7 @@ from tests.programs.objects import (
     status,
 )
 
+from ferrolb.controller.webhook import WebhookOptions
 from ferrolb.decisions.last_valid import unpack
 
 SAVED = "Secret ferrolb-last-valid"
@@ -205,8 +208,9 @@ async def test_the_controllers_own_moves_of_a_service_are_not_taken_for_a_rivals
 async def test_without_the_right_to_list_pods_an_older_speaker_counts_until_its_state_is_deleted():
     state = "ConfigurationState speaker-n1"
     older = labelled(state, "metallb.io/component-type", "speaker")
+    unrelated = {"ConfigurationState outer/speaker-n2": older[state]}
     wish = annotated(WEB, "address-count", "2")
-    async with running(CONTROLLER, TWO_ADDRESSES, older, wish, for_s=0) as cluster:
+    async with running(CONTROLLER, TWO_ADDRESSES, older, unrelated, wish, for_s=0) as cluster:
         cluster["c1"].api.forbidden = {"list pods"}
         assert f"address web {SECOND_IP}" not in await cluster.after(REPORT_S)
         cluster.change({state: None})
@@ -247,10 +251,56 @@ async def test_a_peers_earlier_version_is_saved_only_until_a_selected_speaker_ac
 
 
 @in_virtual_time
-async def test_assigning_soon_goes_on_after_each_of_several_lost_connections():
-    async with running(CONTROLLER, spec(POOL, addresses=["10.5.0.0/29"])) as cluster:
-        for name in "abcd":
-            cluster["c1"].api.cut()
-            cluster["c1"].api.mend()
-            cluster.change(service(name))
-            assert f"address {name} " in await cluster.after(RETURN_S)
+async def test_after_a_lost_connection_services_are_listed_before_they_are_watched():
+    async with running(CONTROLLER) as cluster:
+        cluster["c1"].api.cut()
+        await asyncio.sleep(REPORT_S)
+        cluster["c1"].api.mend()
+        cluster["c1"].api.requests.clear()
+        await asyncio.sleep(RETURN_S)
+        made = [request for _, request in cluster["c1"].api.requests if "services" in request]
+        assert made == ["list services", "watch services"]
+
+
+@in_virtual_time
+async def test_a_condition_that_a_tool_keeps_removing_comes_back_after_a_pause():
+    async with running(CONTROLLER, {POOL: None}) as cluster:
+        for _ in range(2):
+            cluster.change(status(WEB, conditions=[]))
+            await asyncio.sleep(AT_ONCE_S)
+        assert not cluster.get(WEB)["status"]["conditions"]
+        await asyncio.sleep(REPORT_S)
+        assert cluster.get(WEB)["status"]["conditions"]
+
+
+@in_virtual_time
+async def test_each_duplicate_address_is_counted_once():
+    async with running(CONTROLLER, TWO_ADDRESSES, service("www")) as cluster:
+        for duplicates in (1, 2, 3):
+            cluster.change(assigned(SECOND, IP))
+            assert f"count c1 *duplicate*={duplicates}" in await cluster.after(REPORT_S)
+
+
+@in_virtual_time
+async def test_several_reserved_addresses_wait_for_an_older_speaker_too():
+    reserved = annotated(POOL, "reserve", f"default/web = {IP}, {SECOND_IP}")
+    async with running(CONTROLLER, TWO_ADDRESSES, reserved, node("n1")) as cluster:
+        assert f"address web {SECOND_IP}" not in await cluster.after(0)
+        cluster.start("n1")
+        assert f"address web {SECOND_IP}" in await cluster.after(AT_ONCE_S)
+
+
+@in_virtual_time
+async def test_shared_objects_are_written_under_the_released_field_managers(monkeypatch):
+    served = flags("controller", webhooks=WebhookOptions()) | {WEBHOOKS: {"webhooks": [CALLED]}}
+    managers = set()
+    async with running(CONTROLLER, served, for_s=0) as cluster:
+        patch = cluster.server.patch
+
+        async def note(*arguments, params=None, **options):
+            managers.add((params or {}).get("fieldManager"))
+            return await patch(*arguments, params=params, **options)
+
+        monkeypatch.setattr(cluster.server, "patch", note)
+        await asyncio.sleep(AT_ONCE_S)
+    assert managers >= {"poolReconciler", "ferrolb-webhook-certificate"}

@@ -4,8 +4,10 @@ import pytest
 from tests.support.announcing import A_WINS, B_WINS, A, B, ad, ends, make_node, match
 from tests.support.announcing import make_view as view
 from tests.support.builders import make_service
+from tests.support.routing import bgp_ad, parse_routing
 
-from ferrolb.decisions.announce import View, explain_unannounced
+from ferrolb.decisions.announce import View, explain_unannounced, find_unannounced
+from ferrolb.decisions.config import BgpReach
 from ferrolb.model import Endpoints, NodeName, PoolName
 
 SERVICE = make_service(status=B_WINS, from_pool="lan")
@@ -140,3 +142,81 @@ def test_missing_endpoints_are_reported_with_bgp_too():
     routed = replace(view(), routed_pools=frozenset({PoolName("pool")}))
     assert why(routed, SERVICE, ends()) == "no endpoint is usable"
     assert why(routed, SERVICE, ends(A)) is None
+
+
+def labelled(some, service=SERVICE, endpoints=None, **more):
+    """Return the metric's label and the event's text."""
+    found = find_unannounced(service, endpoints, some, **more)
+    return found and f"{found.reason}: {found.message.removeprefix(PREFIX)}"
+
+
+@pytest.mark.parametrize(
+    ("some", "service", "label"),
+    [
+        (view(ad(), pools=()), SERVICE, "noPool"),
+        (view(), SERVICE, "noAdvertisement"),
+        (view(ad(serviceSelectors=[match(a="b")])), SERVICE, "noAdvertisement"),
+        (view(ad(), nodes=()), SERVICE, "noEligibleNode"),
+        (view(ad(on="nobody")), SERVICE, "noEligibleNode"),
+        (view(ad(on=B), nodes=B_OUT), SERVICE, "noEligibleNode"),
+        (view(ad(on=B), members=[A]), SERVICE, "noSpeaker"),
+        (view(ad(on=B), members=[A]), LOCAL, "noEligibleNode"),
+        (view(ad(), members=[B]), LOCAL, "noSpeaker"),
+    ],
+)
+def test_the_metrics_label(some, service, label):
+    assert find_unannounced(service, ends(A), some).reason == label
+
+
+def test_a_misspelt_interface_is_told_with_the_remedy():
+    some = view(ad(on=A, interfaces=["ETH0"]), lost={A: frozenset({"ETH0"})})
+    assert labelled(some, SERVICE, ends(A)) == (
+        'noInterface: the interface "ETH0" of advertisement "ad" is missing, down or excluded on '
+        'every eligible node ("iris1"); write each name in spec.interfaces exactly as `ip link` '
+        "shows it there, or remove that field"
+    )
+
+
+def test_a_nodes_own_address_needs_that_node():
+    nodes = (replace(make_node(A), internal_ips=(B_WINS,)), make_node(B))
+    only = (
+        'noEligibleNode: only node "iris1" may, whose InternalIP it is, but the L2Advertisements '
+        "do not let it"
+    )
+    assert labelled(view(ad(), nodes=nodes), LOCAL, ends(A)) is None
+    assert labelled(view(ad(on=B), nodes=nodes)) == f"{only}: not selected by any of them"
+    assert labelled(view(ad(), nodes=nodes), LOCAL, ends(B)) == (
+        f"{only}: no usable endpoint there, which the policy Local asks for"
+    )
+
+
+def bgp_reach(name, *nodes, obstacle="", **spec):
+    [advertisement] = parse_routing(bgp_ad(name, **spec)).advertisements_of("pool")
+    return BgpReach(advertisement, frozenset(nodes), obstacle)
+
+
+def test_each_bgp_advertisement_says_why_it_reaches_no_router():
+    some = view(nodes=B_OUT)
+    useless = [
+        bgp_reach("x", obstacle="no peer"),
+        bgp_reach("y", A, serviceSelectors=[match(a="b")]),
+        bgp_reach("z", B),
+    ]
+    assert labelled(some, reach={"pool": useless}) == (
+        'noRouter: BGPAdvertisement "x" reaches no router: no peer; BGPAdvertisement "y" reaches '
+        'no router: the Service needs labels that match its serviceSelectors ("a in (b)"); '
+        f'BGPAdvertisement "z" reaches no router: all of its nodes have the label {LABEL}; '
+        "remove the label, or start controller and speakers with --ignore-exclude-lb"
+    )
+    matching = make_service(status=B_WINS, labels={"a": "b"})
+    assert labelled(some, matching, reach={"pool": useless}) is None
+    for working in bgp_reach("partly", A, B), bgp_reach("on-unknown-nodes"):
+        assert labelled(some, reach={"pool": [*useless, working]}) is None
+
+
+def test_with_both_protocols_both_must_fail():
+    reach = {"pool": [bgp_reach("x", obstacle="no peer")]}
+    assert labelled(view(ad()), reach=reach) is None
+    assert labelled(view(ad(), nodes=()), reach=reach) == (
+        'noEligibleNode: there is no node. BGPAdvertisement "x" reaches no router: no peer'
+    )

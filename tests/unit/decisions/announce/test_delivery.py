@@ -11,6 +11,7 @@ from ferrolb.decisions.announce import (
     Delivery,
     Obstacle,
     OtherNodes,
+    RouteTable,
     deliver,
     explain_undelivered,
     session_id,
@@ -71,7 +72,8 @@ def test_the_first_node_warns_of_each_address_that_no_node_announces():
 
 
 @pytest.mark.parametrize(
-    ("crd", "remedy"), [({"has_older_crd": False}, ", or set dualStackAddressFamily"), ({"has_older_crd": True}, "")]
+    ("crd", "remedy"),
+    [({"has_older_crd": False}, ", or set dualStackAddressFamily"), ({"has_older_crd": True}, "")],
 )
 def test_a_family_without_a_session_is_a_fault_unless_it_is_on_layer_2(crd, remedy):
     bgp = parse_routing(peer_object(), bgp_ad())
@@ -98,3 +100,15 @@ def test_missing_passwords_are_named_if_they_are_why_no_router_has_the_service()
     assert told(bgp_ad(), node=B) is None
     assert told(bgp_ad(), up=[("router", 4)]) is None
     assert told(bgp_ad(), up=[("six", 6)]) is None
+
+
+def test_a_renamed_peer_keeps_its_routes_and_a_shared_route_goes_with_its_last_service():
+    four, six = judge(parse_routing(peer_object(), bgp_ad()), SERVICE).routes["router"]
+    table = RouteTable()
+    table.set("a", {"old": (four,), "other": (six,)})
+    table.set("b", {"old": (four,)})
+    table.set("c", {"new": (six,)})
+    table.rename("old", "new")
+    assert [[*table.routes_of(peer)] for peer in ("old", "new", "other")] == [[], [four], [six]]
+    assert table.set("b", {}) == [("new", four.prefix, four)]
+    assert set(table.set("a", {})) == {("new", four.prefix, None), ("other", six.prefix, None)}

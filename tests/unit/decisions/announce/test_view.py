@@ -1,4 +1,5 @@
 from dataclasses import replace
+from ipaddress import ip_network
 
 from tests.support.announcing import B_WINS, A, B, ad, ends, leader, make_node, match, prefer
 from tests.support.announcing import make_view as view
@@ -108,3 +109,10 @@ def test_beside_metallb_0_16_1_a_shared_address_is_announced_whatever_selects_it
     assert leader(view(choosy, mixed=True), shared) == B
     assert explain_unannounced(shared, ends(A), view(choosy, mixed=True)) is None
     assert leader(view(other, mixed=True), shared) is None
+
+
+def test_a_subnet_is_pooled_if_it_has_one_address_of_a_pool():
+    index = view(pools=[make_pool("a", "10.0.0.3-10.0.0.4", "10.0.0.8/31")]).index
+    pooled = [n for n in range(0, 12, 2) if index.overlaps(ip_network(f"10.0.0.{n}/31"))]
+    assert pooled == [2, 4, 8]
+    assert not index.overlaps(ip_network("::/0"))

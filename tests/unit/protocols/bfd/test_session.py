@@ -357,3 +357,11 @@ def test_a_later_packet_cancels_neither_a_final_nor_a_confirmed_end():
     hear(ending, state=DOWN)
     hear(ending)
     assert ending.is_finished
+
+
+def test_a_restarted_session_keeps_its_discriminator_and_history():
+    old = session_in(UP)
+    at(old, 60)
+    new = old.restarted(settings())
+    assert at(new, 60) == at(Session(settings(), OURS, jitter=lambda: 1.0), 60)
+    assert (new.up_events, new.down_events, new.failed_after) == (1, 1, old.failed_after)

@@ -3,9 +3,9 @@
 from ipaddress import ip_address, ip_interface
 
 import pytest
-from tests.support.bgp_peers import V4, V6
+from tests.support.bgp_peers import V4, V6, node
 
-from ferrolb.protocols.bgp import next_hops, node_identifier, rank_addresses
+from ferrolb.protocols.bgp import next_hops, node_identifier, rank_addresses, unnumbered_next_hops
 
 
 @pytest.mark.rule("B-114")
@@ -40,3 +40,24 @@ def test_a_router_id_from_the_name_is_a_host_address_of_its_own():
     found = {node_identifier(f"node{number}", ()) for number in range(5000)}
     assert len(found) == 5000
     assert {one.packed[0] for one in found} == set(range(1, 224)) - {127}
+
+
+@pytest.mark.parametrize(
+    ("local", "beside", "hops"),
+    [
+        ("fe80::1", ["10.0.0.1", "fd00::1"], {4: "fe80::1", 6: "fe80::1"}),
+        ("10.0.0.1", ["fe80::1", "fd00::1"], {4: "10.0.0.1", 6: "fd00::1"}),
+        ("10.0.0.1", ["10.0.0.5"], {4: "10.0.0.1"}),
+    ],
+)
+def test_the_next_hops_of_a_session_on_an_interface(local, beside, hops):
+    found = unnumbered_next_hops(ip_address(local), map(ip_address, beside))
+    assert {family.version: str(ip) for family, ip in found.items()} == hops
+
+
+def test_a_session_without_ipv4_has_the_nodes_latest_id():
+    peer, latest = node(router_id=None), ip_address("192.0.2.7")
+    peer.set_node_id(latest)
+    [dial] = peer.start(now=0)
+    peer.on_connected(dial.connection, {V6: ip_address("fd00::1")}, now=0)
+    assert latest.packed in peer.data_to_send(dial.connection, now=0)

@@ -10,6 +10,7 @@ from tests.support.gossip_network import GossipNetwork, address_of, keyring_of
 from ferrolb.model import NodeName
 from ferrolb.protocols.gossip import LAN, ForeignKeys, JoinFailed, Keyring, Membership, derive_key
 from ferrolb.protocols.gossip.messages import Ping, encode_message
+from ferrolb.protocols.gossip.peer_keys import PeerKeys
 from ferrolb.speaker.members.settings import read_keyring
 from ferrolb.speaker.options import GossipOptions
 
@@ -163,3 +164,31 @@ def test_pings_of_many_non_members_are_answered_in_their_key_and_displace_no_mem
         (ack,) = ours.datagrams_to_send()
         assert ring.open(ack.payload, b"")
     network.assert_one_quiet_cluster()
+
+
+@pytest.mark.parametrize(
+    ("is_foreign", "is_only_key", "follows"),
+    [(True, False, True), (False, False, False), (False, True, True)],
+)
+def test_our_own_members_get_the_other_key_only_if_they_must(
+    network, is_foreign, is_only_key, follows
+):
+    usual, peer = network.keyring(OURS), address_of(2)
+    keys = PeerKeys(usual)
+    keys.on_alive(peer, is_foreign=is_foreign)
+    keys.on_used(peer, usual.alternative, is_only_key=is_only_key)
+    keys.on_alive(peer, is_foreign=is_foreign)
+    assert keys.keyring_for(peer) is (usual.alternative if follows else usual)
+    assert keys.next_to_ask() is None
+    keys.on_used(peer, usual)
+    assert keys.keyring_for(peer) is usual
+
+
+def test_the_keys_of_128_non_members_are_remembered_for_a_while(network):
+    usual, guests = network.keyring(OURS), [address_of(number) for number in range(129)]
+    keys = PeerKeys(usual)
+    for guest in guests:
+        keys.lend(guest, usual.alternative, until=10)
+    for now, remembered in (9.9, guests[1:]), (10, []):
+        keys.expire(now=now)
+        assert [guest for guest in guests if keys.keyring_for(guest) is not usual] == remembered

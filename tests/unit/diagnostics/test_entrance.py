@@ -183,9 +183,14 @@ async def compare(seed, folder):
             task.cancel()
 
 
+async def silent_pod(_ip, _port, *, limit_s):
+    await asyncio.sleep(limit_s)
+
+
 @pytest.mark.rule("PLAN-1", "OBS-1")
 @pytest.mark.usefixtures("only_errors_logged")
 @pytest.mark.parametrize("seed", range(100) if IS_LONG else [*range(7), 14, 45, 55])
 def test_commands_and_observer_name_the_nodes_that_the_speakers_elect(seed, monkeypatch, tmp_path):
     replace_sockets_with_segment(monkeypatch)
+    monkeypatch.setattr("ferrolb.speaker.forwarding.rollouts.is_listening", silent_pod)
     run_virtual(compare(seed, tmp_path))

@@ -96,6 +96,8 @@ class Host:
 class GossipNetwork:
     """Members by name on one clock."""
 
+    settle_s = 5
+
     def __init__(
         self,
         seed: int = 1,
@@ -148,7 +150,7 @@ class GossipNetwork:
         """Start members 1 to `count`, each of them joining the first, and let them settle."""
         hosts = [self.add(1)]
         hosts += [self.add(number, join=[1]) for number in range(2, count + 1)]
-        self.run(5)
+        self.run(self.settle_s)
         return hosts
 
     def crash(self, number: int) -> None:

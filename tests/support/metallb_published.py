@@ -22,7 +22,7 @@ def published(name: str) -> list[dict[str, Any]]:
     path = FOLDER / f"metallb-{name}.yaml"
     if not path.exists():
         return []
-    return [one for one in yaml.safe_load_all(read_manifest(path)) if one]
+    return [one for one in yaml.load_all(read_manifest(path), Loader=yaml.CSafeLoader) if one]
 
 
 def read_manifest(path: Path) -> str:

@@ -2,6 +2,7 @@
 
 import copy
 import json
+from functools import cache
 
 import pytest
 import yaml
@@ -20,15 +21,20 @@ WORKLOADS = {"controller": "Deployment/controller", "speaker": "DaemonSet/speake
 EXCLUDED = {"node.kubernetes.io/exclude-from-external-load-balancers": ""}
 
 
+@cache
+def own_manifest():
+    """Return our objects as JSON, which is much quicker to parse for each test than YAML."""
+    files = ("base/controller", "base/speaker", "rbac/controller", "rbac/speaker")
+    text = "---\n".join((ROOT / "deploy" / f"{name}.yaml").read_text() for name in files)
+    return json.dumps(objects_in(text))
+
+
 class Saved:
     """Our manifest with MetalLB's images, a pool and a served Service."""
 
     def __init__(self, folder):
         self.file = folder / "saved.json"
-        files = ("base/controller", "base/speaker", "rbac/controller", "rbac/speaker")
-        self.objects = objects_in(
-            "---\n".join((ROOT / "deploy" / f"{name}.yaml").read_text() for name in files)
-        )
+        self.objects = json.loads(own_manifest())
         for program in WORKLOADS:
             del self.container(program)["command"]
         self.images("quay.io/metallb/{}:v0.16.1")

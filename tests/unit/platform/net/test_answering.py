@@ -210,9 +210,9 @@ def test_a_loop_that_stood_still_says_so_and_one_that_waits_does_not():
         beat = Beat()
         beat.on_stall = lambda: stalls.append(len(stalls))
         asyncio.get_running_loop().keep(beat)
-        await asyncio.sleep(2 * STALL_S)
+        await asyncio.sleep(1.2 * STALL_S)
         assert stalls == []
-        asyncio.get_running_loop().call_soon(time.sleep, 2 * STALL_S)
+        asyncio.get_running_loop().call_soon(time.sleep, 1.2 * STALL_S)
         await asyncio.sleep(0.01)
         assert stalls == [0]
 

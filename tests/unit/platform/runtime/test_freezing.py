@@ -14,16 +14,17 @@ class Node:
 
 
 @pytest.fixture(autouse=True)
-def _thaw():
+def _restore_collector():
+    """Nothing is unfrozen: that would include all modules and tests, and slow the later ones."""
     thresholds, callbacks = gc.get_threshold(), [*gc.callbacks]
     yield
     gc.callbacks[:] = callbacks
     gc.set_threshold(*thresholds)
-    gc.unfreeze()
 
 
 def test_what_is_there_is_left_out_of_later_collections():
     kept = [Node() for _ in range(1000)]
+    assert any(one is kept[0] for one in gc.get_objects())
     freeze_loaded_objects()
     assert gc.get_freeze_count() > len(kept)
     assert not any(one is kept[0] for one in gc.get_objects())

@@ -14,6 +14,12 @@ class WatchingNetwork(GossipNetwork):
     """Members that watch; `lazy` ones do not."""
 
     lazy = frozenset[int]()
+    settle_s = 2  # each second costs hundreds of pings
+
+    def cluster(self, count):
+        hosts = super().cluster(count)
+        assert len(hosts[0].live) == count
+        return hosts
 
     def make_member(self, number):
         is_lazy = number in self.lazy

@@ -45,10 +45,11 @@ def refusal(data: bytes) -> DropReason:
 
 def test_ten_thousand_claimed_members_take_bounded_memory():
     machine = LoneMember().machine
+    claims = [encode_message(claim(number)) for number in range(2, 10_002)]
     tracemalloc.start()
     try:
-        for number in range(2, 10_002):
-            machine.on_datagram(encode_message(claim(number)), STRANGER, now=1.0)
+        for data in claims:
+            machine.on_datagram(data, STRANGER, now=1.0)
             machine.datagrams_to_send()
         used = tracemalloc.get_traced_memory()[0]
     finally:

@@ -7,12 +7,24 @@ from ferrolb.protocols.gossip.lzw import deflate, inflating
 from ferrolb.protocols.gossip.parts import finish
 
 
+def sizes_at_new_codes(data):
+    """Return after how many bytes LZW defines each code; 258 are defined from the start."""
+    sizes, word = {}, data[:1]
+    for size in range(2, len(data) + 1):
+        word += data[size - 1 : size]
+        if word not in sizes:
+            sizes[word], word = size, word[-1:]
+    return dict(enumerate(sizes.values(), 258))
+
+
 def test_ends_next_to_a_change_of_width_or_a_clear():
     # Few pairs repeat, so that nearly each byte is a code of its own: all widths and the clear
     # come within these sizes.
     data = Random(1).randbytes(4_100)
-    for size in [*range(250, 270), *range(760, 790), *range(3_830, 4_100)]:
-        assert finish(inflating(deflate(data[:size]), size)) == data[:size]
+    sizes = sizes_at_new_codes(data)
+    for bits in range(9, 13):
+        for size in range(sizes[2**bits - 8], sizes[2**bits + 8]):
+            assert finish(inflating(deflate(data[:size]), size)) == data[:size]
 
 
 def test_a_bomb_is_stopped_at_the_limit():

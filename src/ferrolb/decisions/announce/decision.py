@@ -331,6 +331,4 @@ def node_matters(old: Node | None, new: Node | None) -> bool:
 
     Nodes are updated every few seconds; heartbeats and taints are no matter.
     """
-    if old is None or new is None:
-        return old is not new
     return old != new

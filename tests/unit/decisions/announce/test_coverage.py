@@ -8,7 +8,7 @@ from tests.support.routing import bgp_ad, parse_routing
 
 from ferrolb.decisions.announce import View, explain_unannounced, find_unannounced
 from ferrolb.decisions.config import BgpReach
-from ferrolb.model import Endpoints, NodeName, PoolName
+from ferrolb.model import AddressRanges, Endpoints, Extent, NodeName, PoolName
 
 SERVICE = make_service(status=B_WINS, from_pool="lan")
 LOCAL = make_service(status=B_WINS, local=True)
@@ -219,4 +219,15 @@ def test_with_both_protocols_both_must_fail():
     assert labelled(view(ad()), reach=reach) is None
     assert labelled(view(ad(), nodes=()), reach=reach) == (
         'noEligibleNode: there is no node. BGPAdvertisement "x" reaches no router: no peer'
+    )
+
+
+def test_a_last_valid_version_is_named_if_it_may_not_announce_a_new_address():
+    ips = SERVICE.addresses_in_status
+    extent = Extent(by_exit={}, limited=AddressRanges.of(ips, among=ips))
+    [valid] = view(ad()).advertisements["pool"]
+    some = replace(view(), advertisements={"pool": (replace(valid, extent=extent),)})
+    assert labelled(some) == (
+        'noAdvertisement: the address pool "pool" or its advertisement "ad" is invalid, and a last '
+        "valid version announces nothing new: correct the invalid object"
     )

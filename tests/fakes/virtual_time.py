@@ -2,7 +2,9 @@
 
 import asyncio
 import selectors
+import socket
 from collections.abc import Coroutine
+from ipaddress import ip_address
 from typing import Any, TypeVar
 
 from typing_extensions import override
@@ -40,6 +42,13 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         if when > self.time():
             when = max(when, self.time() + 1e-8)
         return super().call_at(when, callback, *args, context=context)
+
+    @override
+    async def sock_connect(self, sock, address):
+        """Send nothing beyond loopback: the made-up nodes and Pods of tests are silent."""
+        if sock.family != socket.AF_UNIX and not ip_address(address[0]).is_loopback:
+            await self.create_future()
+        await super().sock_connect(sock, address)
 
 
 def run_virtual(main: Coroutine[Any, Any, T]) -> T:

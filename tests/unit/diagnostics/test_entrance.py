@@ -16,7 +16,7 @@ from tests.property.test_plan import (
 from tests.support.cluster import advertisement, pool, service
 from tests.support.memory_cluster import MemoryCluster, network_down
 from tests.support.observing import NODES, Observed, endpoints
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 from ferrolb.diagnostics.collect import ApiSource, Explainer, Intent, Survey, gather
 from ferrolb.diagnostics.collect.archive import Archive
@@ -183,14 +183,9 @@ async def compare(seed, folder):
             task.cancel()
 
 
-async def silent_pod(_ip, _port, *, limit_s):
-    await asyncio.sleep(limit_s)
-
-
 @pytest.mark.rule("PLAN-1", "OBS-1")
 @pytest.mark.usefixtures("only_errors_logged")
-@pytest.mark.parametrize("seed", range(100) if IS_LONG else [*range(7), 14, 45, 55])
+@pytest.mark.parametrize("seed", sorted({*range(amount(7, long=100)), 14, 45, 55}))
 def test_commands_and_observer_name_the_nodes_that_the_speakers_elect(seed, monkeypatch, tmp_path):
     replace_sockets_with_segment(monkeypatch)
-    monkeypatch.setattr("ferrolb.speaker.forwarding.rollouts.is_listening", silent_pod)
     run_virtual(compare(seed, tmp_path))

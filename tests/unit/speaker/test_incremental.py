@@ -9,14 +9,14 @@ from tests.fakes.memory_network import replace_sockets
 from tests.fakes.virtual_time import run_virtual
 from tests.support.cluster import advertisement, node, pool, service
 from tests.support.memory_cluster import MARK, OWN, MemoryCluster
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import amount
 
 from ferrolb.decisions.announce import Advertise, View, addresses_of, decide, decide_routes
 from ferrolb.decisions.config import ConfigurationObjects
 from ferrolb.model import EXCLUDE_LABEL, MAINTENANCE_ANNOTATION
 from ferrolb.platform import kube
 
-CLUSTERS = 300 if IS_LONG else 12
+CLUSTERS = amount(12, long=300)
 SETTLE_S = 5
 HANDOVER_S = 31
 """An old owner goes on for 30 s if the elected node has no speaker."""

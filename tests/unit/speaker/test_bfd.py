@@ -11,8 +11,10 @@ from ferrolb.model import BfdProfile, BgpPeer
 from ferrolb.platform.net import MAX_BFD_SESSIONS, BfdPath, BfdReport, BfdStatus
 from ferrolb.platform.telemetry import follow_bfd, new_registry, render
 from ferrolb.protocols.bgp import Cease
-from ferrolb.speaker.bgp.bfd import ADMIN_DOWN_S, SETTLE_S, Bfd
+from ferrolb.speaker.bgp.bfd import SETTLE_S, Bfd
 from ferrolb.speaker.bgp.record import SessionRecord
+
+ADMIN_DOWN_S = 0.3
 
 
 @dataclass(eq=False)

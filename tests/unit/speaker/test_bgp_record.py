@@ -51,3 +51,45 @@ def test_each_cause_is_logged_once_until_there_is_a_session() -> None:
     for number in range(10 * MAX_LOGGED):
         assert record.is_new(str(number))
     assert len(record._logged) <= MAX_LOGGED
+
+
+def refused(code, subcode):
+    return SessionEnded(was_established=False, received=Notification(code, subcode))
+
+
+@pytest.mark.parametrize(
+    ("failure", "kind", "text"),
+    [
+        (Unanswered(is_connected=False), "notReached", "no answer: check password and firewall"),
+        (
+            Unanswered(is_connected=True),
+            "rejected",
+            "the router takes the connection, but does not answer",
+        ),
+        (CLOSED, "rejected", "the router hangs up without a reason: check that it knows this node"),
+        (
+            refused(2, 3),
+            "badRouterID",
+            f"the router says {Notification(2, 3)}: the node's routerID may be the same as its own",
+        ),
+        (refused(2, 6), "badHoldTime", f"the router says {Notification(2, 6)}"),
+        (SessionEnded(was_established=False, sent=Notification(4)), "other", str(Notification(4))),
+    ],
+)
+def test_a_failure_has_its_kind_and_its_advice(failure, kind, text):
+    cause = describe_failure(failure, asn=64512)
+    assert (cause.kind, cause.text, cause.router_asn) == (kind, text, 0)
+
+
+def test_a_flaw_of_the_password_is_named_if_the_router_is_silent():
+    cause = describe_failure(Unanswered(is_connected=False), asn=1, password_flaw="is odd")  # noqa: S106
+    assert cause.text.endswith("firewall; the password is odd")
+
+
+@pytest.mark.parametrize(
+    ("later", "kind"), [(CLOSED, "wrongOwnAS"), (Unanswered(is_connected=False), "notReached")]
+)
+def test_the_kind_of_a_refusal_stays_while_the_router_is_reached(later, kind):
+    record = SessionRecord(since=0.0)
+    note(record, REFUSED, later)
+    assert (record.cause.kind, record.cause.text) == (kind, cause_of(REFUSED, asn=64512))

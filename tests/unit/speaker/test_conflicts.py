@@ -1,9 +1,12 @@
 """Users are warned of another host that has an address, as long as it has it."""
 
+import asyncio
 from ipaddress import IPv4Address
 
 import pytest
 from tests.fakes.event_recorder import FakeRecorder
+from tests.fakes.virtual_time import run_virtual
+from tests.support.background import in_background
 
 from ferrolb.model import InterfaceRule, IPAddress, MacAddress, NodeName, ServiceKey
 from ferrolb.platform.reconcile import EventSubject
@@ -122,3 +125,32 @@ def test_another_speaker_is_no_stranger(node):
     node.speakers.add(HOST)
     node.run(600.0)
     assert node.recorder.events == []
+
+
+def test_a_host_that_is_no_longer_a_speaker_is_reported_after_ten_seconds():
+    node = ContestedNode()
+    node.speakers.add(HOST)
+    node.announce(WEB)
+    node.run(ASK_S + CONFIRM_S)
+    assert node.conflicts.claimants() == {}
+    node.speakers.clear()
+    node.run(10)
+    node.ask(VIP)
+    node.run(2 * CONFIRM_S)
+    assert node.conflicts.claimants() == {VIP: HOST}
+
+
+def test_other_hosts_are_sought_for_640_addresses_a_second(monkeypatch):
+    asked = []
+    monkeypatch.setattr(
+        ContestedNode, "ask", lambda *_: asked.append(asyncio.get_running_loop().time())
+    )
+
+    async def story():
+        node = ContestedNode()
+        node.announcer.announce(WEB, {VIP + n: InterfaceRule() for n in range(641)}, now=0)
+        async with in_background(node.conflicts.run()):
+            await asyncio.sleep(ASK_S)
+
+    run_virtual(story())
+    assert asked[-1] - asked[0] == pytest.approx(1)

@@ -24,8 +24,11 @@ from ferrolb.platform.kube import (
     UnreachableError,
     decode_raw,
 )
-from ferrolb.speaker.bgp.frr_k8s import PATIENCE_S, RECHECK_S, SPACING_S, FrrK8s
+from ferrolb.speaker.bgp.frr_k8s import FrrK8s
 
+SPACING_S = 1
+PATIENCE_S = 3
+RECHECK_S = 600
 NAME = "metallb-n1"
 PEER = parse_routing(peer_object()).peers
 SOURCED = parse_routing(peer_object(sourceAddress="10.0.0.5", localASN=65000)).peers

@@ -28,6 +28,16 @@ NAMES = ["", "eth0", "a", "A", "aab", "é", "É", "LO1", "a+b", "docker0", "br-1
 @example("(a*)*b|(a{2}){3}")
 @example("(?P<n>a)|(?P<n>b)")
 def test_what_re2_finds_is_found_and_what_it_refuses_is_refused(expression):
+    assert_like_re2(expression)
+
+
+@pytest.mark.parametrize("form", ["{}", "a{}", "^a{}b", "^{}+$", "[{}]", "(?i)[^{}]", "{}a)"])
+def test_each_piece_works_as_in_re2(form):
+    for piece in (*PIECES, "**", "*?", r"\x{110000}", r"\p{Any}", r"a-\d"):
+        assert_like_re2(form.format(piece))
+
+
+def assert_like_re2(expression):
     _, problem = match_pattern(expression, "")
     if problem:
         with pytest.raises((ExpressionError, UnsupportedError)):
@@ -35,7 +45,7 @@ def test_what_re2_finds_is_found_and_what_it_refuses_is_refused(expression):
         return
     part = parse(expression)
     expected = {name: match_pattern(expression, name)[0] for name in NAMES}
-    assert {name: Search(name).finds(part) for name in NAMES} == expected
+    assert {name: Search(name).finds(part) for name in NAMES} == expected, expression
 
 
 @pytest.mark.parametrize(

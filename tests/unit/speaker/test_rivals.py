@@ -149,3 +149,19 @@ def test_hundreds_of_services_are_reported_with_few_writes():
             assert api.requests.total() <= 2 * 11 * 60
 
     run_virtual(story())
+
+
+def test_the_mark_of_a_contest_ends_two_minutes_after_it():
+    async def story():
+        api, a, b = cluster()
+        async with running(a, b):
+            a.announce(WEB)
+            b.announce(WEB)
+            await asyncio.sleep(10)
+            b.withdraw(WEB)
+            await asyncio.sleep(119)
+            assert "contested" in str(api.of("web"))
+            await asyncio.sleep(2)
+            assert "contested" not in str(api.of("web"))
+
+    run_virtual(story())

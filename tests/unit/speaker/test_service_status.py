@@ -23,13 +23,13 @@ from ferrolb.platform.telemetry import ClientMetrics
 from ferrolb.speaker.service_status import (
     BURST,
     MAX_WRITES,
-    PATIENCE_S,
-    RETRY_S,
-    WRITES_PER_S,
     ServiceStatusReconciler,
 )
 from ferrolb.speaker.service_status_plan import Share
 
+PATIENCE_S = 1
+RETRY_S = 60
+WRITES_PER_S = 50
 WEB = ServiceKey("default", "web")
 ALL = InterfaceRule()
 

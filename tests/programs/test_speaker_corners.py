@@ -1,0 +1,153 @@
+"""Rare situations of whole speakers: unusual settings, leftovers and internal errors."""
+
+import asyncio
+import json
+
+import pytest
+from tests.fakes.memory_api import merge
+from tests.programs.cluster import (
+    AT_ONCE_S,
+    HOLD_S,
+    ONE_SPEAKER,
+    REPORT_S,
+    SPEAKERS,
+    WARNING_S,
+    in_virtual_time,
+    running,
+)
+from tests.programs.objects import (
+    BGP,
+    IP,
+    KEEPING,
+    LAYER2,
+    MAINTENANCE,
+    NO_GOSSIP,
+    NO_PROBES,
+    REPLY_VIA,
+    SECOND,
+    SECOND_IP,
+    SELECTED,
+    TWO_ADDRESSES,
+    annotated,
+    assigned,
+    flags,
+    joined,
+    labelled,
+    link,
+    pods,
+    service,
+    spec,
+)
+from tests.unit.protocols.gossip.test_settings import FILE
+
+from ferrolb.platform.net import BgpSession
+from ferrolb.speaker.options import FailoverProfile
+
+TWO_SERVICES = joined(TWO_ADDRESSES, service("www"), assigned(SECOND, SECOND_IP))
+
+
+@in_virtual_time
+async def test_a_service_whose_pods_moved_to_the_host_network_stays_without_pod_routes():
+    on_host = pods("n1", "n2")
+    for number, endpoint in enumerate(on_host["EndpointSlice default/web"]["endpoints"], 1):
+        endpoint["addresses"] = [f"10.0.9.{number}"]
+    async with running(SPEAKERS, TWO_SERVICES, for_s=2 * REPORT_S) as cluster:
+        cluster.change(on_host)
+        await asyncio.sleep(REPORT_S)
+        cluster["n1"].has_pod_routes = False
+        sight = await cluster.after(WARNING_S)
+        assert f"answer {SECOND_IP} by n2" in sight
+        assert sight.owners == ["n1"]
+
+
+@in_virtual_time
+async def test_routed_addresses_are_probed_and_the_results_are_published():
+    async with running(SPEAKERS, BGP, pods("n1")) as cluster:
+        sight = await cluster.after(2 * REPORT_S)
+        for field in ("node=n1", "path=local", "pools=p", f"answered={IP}", "answered=80"):
+            assert f"fact n2 lanes.{field}" in sight
+        assert "fact n1 lanes.path=remote" in sight
+
+
+@in_virtual_time
+async def test_useless_statuses_do_not_hide_the_owner_from_starting_speakers():
+    async with running(
+        SPEAKERS, annotated(LAYER2, "failback", "never"), MAINTENANCE, NO_PROBES
+    ) as cluster:
+        cluster.change(annotated("Node n1", "maintenance", None))
+        await asyncio.gather(*map(cluster.stop, SPEAKERS))
+        _, true = cluster.server.objects["servicel2statuses"].popitem()
+        unlabelled = merge(true, {"metadata": {"name": "a", "labels": None}, "status": None})
+        orphan = merge(
+            true, {"metadata": {"name": "b", "labels": {"metallb.io/service-name": "gone"}}}
+        )
+        for status in (unlabelled, orphan, true):
+            cluster.server.put("servicel2statuses", status)
+        cluster.start(*SPEAKERS)
+        assert (await cluster.after(REPORT_S)).owners == ["n2"]
+
+
+@in_virtual_time
+async def test_metadata_that_does_not_fit_into_the_gossip_still_reaches_the_others():
+    names = [f"long-name-{number}" for number in range(25)]  # with the rest, over 512 bytes
+    async with running(
+        SPEAKERS, NO_PROBES, spec(LAYER2, interfaces=names), link("n2", names[0])
+    ) as cluster:
+        assert (await cluster.after(0)).owners == ["n2"]
+
+
+@pytest.mark.parametrize(
+    ("tuning", "profile", "is_fast"),
+    [
+        ({"UDPBufferSize": 1500}, None, False),
+        ({"UDPBufferSize": 1400}, FailoverProfile.FAST, True),
+        ({"UDPBufferSize": 1399}, FailoverProfile.FAST, False),
+    ],
+)
+@in_virtual_time
+async def test_a_tuned_gossip_is_fast_on_request_if_its_packets_allow(
+    tmp_path, tuning, profile, is_fast
+):
+    path = tmp_path / "config.json"
+    path.write_text(json.dumps(FILE | tuning))
+    async with running(
+        ONE_SPEAKER,
+        flags("gossip", tuning_file=path, failover_profile=profile, failover_time_source="a flag"),
+    ) as cluster:
+        sight = await cluster.after(0)
+        assert ("fact n1 gossip.isFast=False" not in sight) == is_fast
+        assert "fact n1 gossip.failoverTimeSource=a flag" in sight
+
+
+@in_virtual_time
+async def test_a_deselected_node_routes_replies_while_it_has_connections_even_after_a_restart():
+    async with running(SPEAKERS, KEEPING, REPLY_VIA, NO_PROBES, labelled("Node n2")) as cluster:
+        cluster["n1"].connections[IP] = 1
+        cluster.change(spec(LAYER2, nodeSelectors=SELECTED))
+        assert f"rule n1 reply {IP}" in await cluster.after(HOLD_S + REPORT_S)
+        await cluster.stop("n1")
+        cluster.start("n1")
+        assert f"rule n1 reply {IP}" in await cluster.after(REPORT_S)
+        cluster["n1"].connections.clear()
+        assert "rule n1 reply" not in await cluster.after(WARNING_S)
+
+
+@in_virtual_time
+async def test_a_session_starts_again_ten_seconds_after_an_internal_error(
+    monkeypatch, only_errors_logged
+):
+    error = RuntimeError("a defect")
+
+    async def fail(_):
+        raise error
+
+    async with running(ONE_SPEAKER, NO_GOSSIP) as cluster:
+        with monkeypatch.context() as patch:
+            patch.setattr(BgpSession, "run", fail)
+            cluster.change(BGP)
+            await asyncio.sleep(1)
+        assert f"fact n1 sessions.message={error!r}" in await cluster.after(9 - AT_ONCE_S)
+        assert not cluster.router.sessions
+        assert (await cluster.after(1)).next_hops == ["n1"]
+    expected = {"event": "BGP session failed", "error": repr(error), "exc_info": error}
+    assert expected.items() <= only_errors_logged.pop().items()

@@ -27,13 +27,16 @@ from tests.programs.objects import (
     SECOND,
     SECOND_IP,
     SELECTED,
+    SLOW_FAILOVER,
     TWO_ADDRESSES,
+    WEB,
     annotated,
     assigned,
     flags,
     joined,
     labelled,
     link,
+    node,
     pods,
     service,
     spec,
@@ -89,7 +92,7 @@ async def test_useless_statuses_do_not_hide_the_owner_from_starting_speakers():
 
 @in_virtual_time
 async def test_metadata_that_does_not_fit_into_the_gossip_still_reaches_the_others():
-    names = [f"long-name-{number}" for number in range(25)]  # with the rest, over 512 bytes
+    names = [f"long-name-{number}" for number in range(32)]  # with the rest, over 512 bytes
     async with running(
         SPEAKERS, NO_PROBES, spec(LAYER2, interfaces=names), link("n2", names[0])
     ) as cluster:
@@ -151,3 +154,38 @@ async def test_a_session_starts_again_ten_seconds_after_an_internal_error(
         assert (await cluster.after(1)).next_hops == ["n1"]
     expected = {"event": "BGP session failed", "error": repr(error), "exc_info": error}
     assert expected.items() <= only_errors_logged.pop().items()
+
+
+@in_virtual_time
+async def test_a_speaker_starts_without_the_optional_definitions():
+    async with running(ONE_SPEAKER, NO_GOSSIP, for_s=0) as cluster:
+        cluster.server.undefined = {
+            "addresspools",
+            "bfdprofiles",
+            "bgpadvertisements",
+            "bgppeers",
+            "frrconfigurations",
+            "servicebgpstatuses",
+            "servicel2statuses",
+        }
+        sight = await cluster.after(REPORT_S)
+        assert "ready n1" in sight
+        assert sight.owners == ["n1"]
+
+
+@in_virtual_time
+async def test_a_speaker_that_has_never_seen_the_lost_advertisements_gets_no_address():
+    async with running(("n2",), SLOW_FAILOVER) as cluster:
+        cluster.server.undefined = {"l2advertisements"}
+        cluster["n2"].api.expire("l2advertisements")
+        cluster.change(node("n1"))
+        cluster.start("n1")
+        assert (await cluster.after(WARNING_S)).owners == ["n2"]
+
+
+@in_virtual_time
+async def test_packets_of_another_class_are_not_passed_on():
+    async with running(SPEAKERS, KEEPING, SLOW_FAILOVER) as cluster:
+        assert "rule n2 pass" in await cluster.after(0)
+        cluster.change(spec(WEB, loadBalancerClass="other"))
+        assert "rule n2 pass" not in await cluster.after(AT_ONCE_S)

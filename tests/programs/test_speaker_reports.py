@@ -7,6 +7,7 @@ from tests.fakes.memory_hosts import GATEWAY, REQUEST
 from tests.fakes.memory_platform import Rules
 from tests.fakes.memory_router import ASN
 from tests.programs.cluster import (
+    AT_ONCE_S,
     HOLD_S,
     ONE_SPEAKER,
     REMARK_S,
@@ -64,6 +65,7 @@ from ferrolb.protocols.arp_ndp import ASK_S, GONE_S, ArpPacket, encode_arp
 
 SAMPLES_S = 2 * REPORT_S
 """One periodic check finds it, and the next sample of the facts reports it."""
+FAILOVER_S = 0.3
 DEATH_S = 16
 """The gossip declares a death within 8 s, and the report waits for up to 6 s more."""
 DUAL_STACK = spec(POOL, addresses=[f"{IP}/32", "fd00::5/128"]) | assigned(WEB, IP, "fd00::5")
@@ -203,6 +205,12 @@ async def test_the_nodes_interfaces():
             link("n1", "eth2"),
             link("n1", "red", kind="vrf", is_noarp=True),
         )
+        await story.step(
+            "a named one",
+            spec("L2Advertisement b", interfaces=["lan"]),
+            link("n1", "lan"),
+            link("n1", "other"),
+        )
         await story.step("IPVS", link("n1", "kube-ipvs0", f"{IP}/32", is_noarp=True))
         await story.skip({"Links n1": {"kube-ipvs0": None}})
         await story.step("a leftover address", link("n1", "eth0", "10.0.9.1/16", f"{IP}/32"))
@@ -254,7 +262,12 @@ async def test_bgp_sessions_and_routes():
         await story.step("a next hop", WITH_IPV6)
         story.ask_bgp_status("n1")
         await story.step("no local Pod", LOCAL, pods("n2"))
-        await story.skip(pods("n1"), spec(ROUTES, peers=None))
+        await story.step(
+            "a terminating Pod in maintenance", pods("n1", "n2", terminating=["n1"]), MAINTENANCE
+        )
+        await story.skip(
+            pods("n1"), spec(ROUTES, peers=None), annotated("Node n1", "maintenance", None)
+        )
         renamed = {PEER: None, "BGPPeer s": story.cluster.described_with({})[PEER]}
         await story.step("the peer is renamed", renamed, for_s=HOLD_S + REPORT_S)
         await story.step("the Service is deleted", {WEB: None})
@@ -330,6 +343,7 @@ async def test_frr_k8s():
             "a conflict", status(state, lastConversionResult="failed: two ASNs"), for_s=WARNING_S
         )
         await story.step("it is resolved", {state: None})
+        await story.step("raw configuration", {"ConfigMap bgpextras": {"data": {"extras": "log"}}})
 
 
 def _refuse(*_):
@@ -427,3 +441,28 @@ async def test_a_new_node_on_probation():
         assert sight.owners == ["n1"]
         for field in ("node=n1", "pool=p", "passes=True"):
             assert f"fact * probes.{field}" in sight
+
+
+@in_virtual_time
+async def test_a_short_silence():
+    async with transcribed(
+        "short_silence",
+        SPEAKERS,
+        NO_PROBES,
+        annotated(LAYER2, "failback", "never"),
+        annotated(LAYER2, "placement", "spread"),
+    ) as story:
+        await story.skip()
+        [owner] = (await story.cluster.after(0)).owners
+        story.cluster[owner].is_cut = True
+        await story.step("the owner is silent", for_s=1.5 * FAILOVER_S)
+        story.cluster[owner].is_cut = False
+        await story.step("it is back")
+
+
+@in_virtual_time
+async def test_metadata_that_is_too_long_for_metallbs_profile():
+    names = ["eth0", *(f"long-name-{number}" for number in range(34))]
+    async with transcribed("long_metadata", ONE_SPEAKER, SLOW_FAILOVER) as story:
+        await story.skip()
+        await story.step("34 missing interfaces", spec(LAYER2, interfaces=names), for_s=AT_ONCE_S)

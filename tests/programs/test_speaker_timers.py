@@ -37,6 +37,8 @@ from tests.programs.objects import (
 from tests.programs.test_periods import period_s, times_of
 
 from ferrolb.platform import clock
+from ferrolb.platform.kube import UnreachableError
+from ferrolb.platform.net import KUBELET_PORT
 from ferrolb.speaker.layer2.leftovers import Leftovers
 
 
@@ -224,8 +226,11 @@ async def test_a_changed_arp_ignore_is_noticed_within_ten_seconds(monkeypatch):
 async def test_a_new_service_learns_within_a_second_of_two_nics_on_a_segment():
     twin = link("n1", "eth1", "10.0.8.1/16", segment="eth0")
     async with running(ONE_SPEAKER, NO_GOSSIP, twin, for_s=WARNING_S) as cluster:
-        recreate_service(cluster)
-        assert "event Service web * interfacesInOneSubnet" in await cluster.after(1 + AT_ONCE_S)
+        for _ in range(2):
+            recreate_service(cluster)
+            sight = await cluster.after(1 + AT_ONCE_S)
+            assert "event Service web * interfacesInOneSubnet" in sight
+            assert "event Service web Normal nodeAssigned" in sight
 
 
 @in_virtual_time
@@ -237,12 +242,19 @@ async def test_a_node_keeps_its_address_for_a_minute_by_default():
 
 
 @in_virtual_time
-async def test_a_refused_report_of_silent_nodes_is_repeated_at_once():
-    async with running(
-        ONE_SPEAKER, flags("speaker", drops_dead_endpoints=True), for_s=0
-    ) as cluster:
-        cluster["n1"].api.forbidden = {"patch configurationstates"}
-        while not cluster["n1"].calls["rp_filter"]:  # noqa: ASYNC110 - until the reports start
-            await asyncio.sleep(0.01)
-        cluster["n1"].api.forbidden = set()
-        assert "state n1 nodesAnswer=True" in await cluster.after(0.1)
+async def test_a_failed_report_of_silent_nodes_is_repeated_ever_more_slowly(monkeypatch):
+    tries = []
+
+    def refuse(*_):
+        tries.append(clock.now())
+        raise UnreachableError("connection refused")
+
+    monkeypatch.setattr("ferrolb.speaker.members.silence_reporter.connect", refuse)
+    async with running(ONE_SPEAKER, flags("speaker", drops_dead_endpoints=True)):
+        assert tries[1] - tries[0] <= 0.05 < tries[-1] - tries[-2]
+
+
+@in_virtual_time
+async def test_the_own_kubelet_is_checked_every_two_seconds():
+    async with running(ONE_SPEAKER, NO_PROBES, for_s=2 * REPORT_S) as cluster:
+        assert period_s(cluster["n1"].calls[f"connect 10.0.9.1:{KUBELET_PORT}"]) == 2

@@ -20,7 +20,14 @@ from tests.programs.cluster import REPORT_S, running
 import ferrolb
 
 FOLDER = Path(__file__).with_name("transcripts")
-_BY_CHANCE = ("count", "fact * questions", "fact * lanes", "fact * probes", "fact * unsettled")
+_BY_CHANCE = (
+    "count",
+    "fact * questions",
+    "fact * lanes",
+    "fact * probes",
+    "fact * unsettled",
+    "fact * gossip.needlessMoves.silentS",
+)
 """These depend on the moment of a sample, or on whose turn it is."""
 _FRACTION = re.compile(r"(?<![\d.])(\d+)\.\d+(?= s\b)")
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT[\d:]{8}Z")
@@ -52,12 +59,18 @@ class Transcript:
         """Apply the patches, wait, and write down what is new. Return the whole sight."""
         self.cluster.change(*patches)
         sight = await self.cluster.after(for_s)
-        seen = sight.lines - sight.matching(*_BY_CHANCE)
+        seen = sight.lines - sight.matching(*_BY_CHANCE) | set(self._status_notes())
         self.lines += ["", f"# {title}", *sorted(self._logged)]
         self.lines += _grouped("-", self._seen - seen) + _grouped("+", seen - self._seen)
         self._logged.clear()
         self._seen = seen
         return sight
+
+    def _status_notes(self):
+        """Yield what speakers tell each other, and their successors, in a ServiceL2Status."""
+        for obj in self.cluster.server.objects["servicel2statuses"].values():
+            if notes := obj["metadata"].get("annotations"):
+                yield f"status notes {obj.get('status', {}).get('node')} {_text(notes)}"
 
     async def skip(self, *patches, for_s=REPORT_S):
         """Take a step that another story tells."""

@@ -40,6 +40,7 @@ def test_manifest_of_metallb_needs_nothing_else(parse):
     assert options.port == 9120
     assert (options.health_probe_host, options.health_probe_port) == ("127.0.0.1", 17472)
     assert options.refresh_s == 240
+    assert options.keep_connections_s == 3600
     assert options.gossip == GossipOptions(
         bind_address=ip_address("10.0.0.1"),
         bind_port=7946,

@@ -36,7 +36,7 @@ def test_only_the_first_request_for_an_address_causes_a_write():
 
 def test_flapping_is_written_four_times_a_minute_and_its_end_is_not_lost():
     times = writes(lambda now: {"lost_interfaces": (str(min(now, 600)),)})
-    assert len(times) <= 10 + 4 * 10 + 1
+    assert 10 + 4 * 10 - 1 <= len(times) <= 10 + 4 * 10 + 1
     assert 600 <= times[-1] <= 616
 
 

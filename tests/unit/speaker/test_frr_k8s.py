@@ -28,6 +28,7 @@ from ferrolb.speaker.bgp.frr_k8s import FrrK8s
 
 SPACING_S = 1
 PATIENCE_S = 3
+MERGE_S = 5
 RECHECK_S = 600
 NAME = "metallb-n1"
 PEER = parse_routing(peer_object()).peers
@@ -336,6 +337,7 @@ def test_without_a_webhook_the_field_named_by_the_merge_error_is_left_out(
                 neighbors(cluster.writes[-1][1])[0].keys() & {"sourceaddress", "localASN"} == left
             )
             assert len(cluster.writes) <= 2
+            assert round(cluster.writes[-1][0] - cluster.writes[0][0]) in (0, MERGE_S)
 
     run_virtual(story())
 

@@ -33,7 +33,7 @@ def test_what_re2_finds_is_found_and_what_it_refuses_is_refused(expression):
 
 @pytest.mark.parametrize("form", ["{}", "a{}", "^a{}b", "^{}+$", "[{}]", "(?i)[^{}]", "{}a)"])
 def test_each_piece_works_as_in_re2(form):
-    for piece in (*PIECES, "**", "*?", r"\x{110000}", r"\p{Any}", r"a-\d"):
+    for piece in (*PIECES, "**", "*?", r"\x{110000}", r"\p{Any}", r"a-\d", "X", r"\X"):
         assert_like_re2(form.format(piece))
 
 
@@ -63,3 +63,23 @@ def test_what_re2_knows_and_we_do_not_is_told_apart():
     with pytest.raises(UnsupportedError, match="nested"):
         parse("(" * (MAX_DEPTH + 1) + ")" * (MAX_DEPTH + 1))
     assert Search("a").finds(parse("(" * MAX_DEPTH + "a" + ")+" * MAX_DEPTH))
+
+
+@pytest.mark.parametrize(
+    ("expression", "message"),
+    [
+        ("a)", "unexpected )"),
+        ("(a", "missing closing )"),
+        ("[a", "missing closing ]"),
+        ("*", "missing argument to repetition operator"),
+        ("a**", "invalid nested repetition operator"),
+        ("a{2,1}", "invalid repeat count: {2,1}"),
+        (r"a\kb", r"invalid escape sequence: \k"),
+        ("[c-a]", "invalid character class range: c-a"),
+        ("[[:nope:]]", "invalid character class range: [:nope:]"),
+    ],
+)
+def test_a_mistake_is_named(expression, message):
+    with pytest.raises(ExpressionError) as refused:
+        parse(expression)
+    assert str(refused.value) == message

@@ -146,7 +146,7 @@ def test_hundreds_of_services_are_reported_with_few_writes():
             api.requests.clear()
             await asyncio.sleep(60)
             assert all(a.rivals[key] and b.rivals[key] for key in keys)
-            assert api.requests.total() <= 2 * 11 * 60
+            assert 2 * 5 * 60 <= api.requests.total() <= 2 * 11 * 60
 
     run_virtual(story())
 

@@ -10,6 +10,7 @@ from ferrolb.cli.root import root
 from ferrolb.cli.speaker import command, speaker_options
 from ferrolb.sandbox.lab.machine import WITHOUT_FIRMWARE
 from ferrolb.speaker import GossipOptions
+from ferrolb.speaker.options import DEFAULT_KEEP_CONNECTIONS_S
 
 ENVIRONMENT = {
     "METALLB_NODE_NAME": "n1",
@@ -40,7 +41,7 @@ def test_manifest_of_metallb_needs_nothing_else(parse):
     assert options.port == 9120
     assert (options.health_probe_host, options.health_probe_port) == ("127.0.0.1", 17472)
     assert options.refresh_s == 240
-    assert options.keep_connections_s == 3600
+    assert options.keep_connections_s == DEFAULT_KEEP_CONNECTIONS_S == 3600
     assert options.gossip == GossipOptions(
         bind_address=ip_address("10.0.0.1"),
         bind_port=7946,

@@ -189,3 +189,13 @@ async def test_packets_of_another_class_are_not_passed_on():
         assert "rule n2 pass" in await cluster.after(0)
         cluster.change(spec(WEB, loadBalancerClass="other"))
         assert "rule n2 pass" not in await cluster.after(AT_ONCE_S)
+
+
+@pytest.mark.parametrize(("profile", "count"), [({}, 60), (SLOW_FAILOVER, 28)])
+@in_virtual_time
+async def test_the_node_with_one_of_many_named_interfaces_answers(profile, count):
+    """The gossip's metadata has room for 28 such names."""
+    names = [f"enx{number:012}" for number in range(count)]
+    named = spec(LAYER2, interfaces=names), link("n2", names[0])
+    async with running(SPEAKERS, NO_PROBES, profile, *named) as cluster:
+        assert (await cluster.after(WARNING_S)).owners == ["n2"]

@@ -38,6 +38,7 @@ from ferrolb.decisions.election.findings import Findings, read_findings, with_fi
 from ferrolb.decisions.election.metadata import (
     knows_preferences,
     number_in,
+    with_lost,
     with_sessions,
     with_words,
     words,
@@ -90,8 +91,10 @@ def node_id(name: NodeName) -> str:
     return f"{zlib.crc32(name.encode(errors='replace')):08x}"
 
 
-def with_report(metadata: bytes, report: Report, *, sessions: Iterable[str] = ()) -> bytes:
-    """Return the gossip metadata `metadata` with the node's health and BGP sessions added.
+def with_report(
+    metadata: bytes, report: Report, *, sessions: Iterable[str] = (), lost: Iterable[str] = ()
+) -> bytes:
+    """Return `metadata` with the node's health, BGP sessions and unusable interfaces added.
 
     The metadata's size is limited, so the most important entries are added first.
     """
@@ -101,10 +104,13 @@ def with_report(metadata: bytes, report: Report, *, sessions: Iterable[str] = ()
     flags |= {"serve": report.knows_serving, "keep": report.keeps_connections}
     flags |= {"lanes": report.knows_lanes, "cordon": report.cordon_is_maintenance}
     flags |= {"judge": report.judges_probation, "unproven": report.is_unproven}
-    metadata = with_words(metadata, b"#", [str(report.protocol)] if report.protocol else [])
+    features = with_words(b"", b"#", [str(report.protocol)] if report.protocol else [])
     if report.failover_s is not None:
-        metadata = with_words(metadata, b"/", [f"{report.failover_s * 1000:.0f}"])
-    metadata = with_words(metadata, b"+", (word for word, is_true in flags.items() if is_true))
+        features = with_words(features, b"/", [f"{report.failover_s * 1000:.0f}"])
+    features = with_words(features, b"+", (word for word, is_true in flags.items() if is_true))
+    interfaces = with_lost(b"", lost)
+    # the protocol brings a full copy of what is cut off, but only while its number is not
+    metadata += features + interfaces if report.protocol else interfaces + features
     metadata = with_sessions(with_words(metadata, b"!", map(failure_text, report.failed)), sessions)
     metadata = with_words(metadata, b"@", report.segments)
     metadata = with_words(metadata, b"~", report.without_proxy)

@@ -22,7 +22,6 @@ from ferrolb.decisions.election import (
     reports_of,
     rules_of,
     shortened,
-    with_lost,
     with_report,
     working_sessions,
 )
@@ -196,8 +195,8 @@ class GossipMetadata:
 
     def encode(self) -> bytes:
         """Return this speaker's metadata, not yet truncated."""
-        metadata = with_lost(MARK + DRAINS, self._lost)
-        return with_offer(with_report(metadata, self.report, sessions=self._sessions), self._offer)
+        metadata = with_report(MARK + DRAINS, self.report, sessions=self._sessions, lost=self._lost)
+        return with_offer(metadata, self._offer)
 
     def _describe(self, *, is_urgent: bool = False) -> None:
         self._gossip.publish(self.encode(), is_urgent=is_urgent)

@@ -1,11 +1,14 @@
 """How long a speaker waits, and how often it asks, while something is wrong."""
 
 import asyncio
-from itertools import count
+from collections import Counter
+from ipaddress import ip_address
+from itertools import count, pairwise
 from types import SimpleNamespace
 
 import pytest
 from tests.fakes.memory_clients import Client
+from tests.fakes.memory_hosts import GATEWAY_MAC, REQUEST
 from tests.fakes.memory_sockets import Echoes
 from tests.programs.cluster import (
     AT_ONCE_S,
@@ -25,20 +28,26 @@ from tests.programs.objects import (
     NO_GOSSIP,
     NO_PROBES,
     PING,
+    POOL,
     SLOW_FAILOVER,
     WEB,
+    assigned,
     condition,
     flags,
+    joined,
     link,
     node,
     pod_ip,
     pods,
+    service,
+    spec,
 )
 from tests.programs.test_periods import period_s, times_of
 
 from ferrolb.platform import clock
 from ferrolb.platform.kube import UnreachableError
 from ferrolb.platform.net import KUBELET_PORT
+from ferrolb.protocols.arp_ndp import ArpPacket, encode_arp
 from ferrolb.speaker.layer2.leftovers import Leftovers
 
 
@@ -258,3 +267,36 @@ async def test_a_failed_report_of_silent_nodes_is_repeated_ever_more_slowly(monk
 async def test_the_own_kubelet_is_checked_every_two_seconds():
     async with running(ONE_SPEAKER, NO_PROBES, for_s=2 * REPORT_S) as cluster:
         assert period_s(cluster["n1"].calls[f"connect 10.0.9.1:{KUBELET_PORT}"]) == 2
+
+
+@in_virtual_time
+async def test_many_probes_leave_in_bursts_of_16_with_pauses_of_two_milliseconds():
+    ips = {f"s{number}": f"10.0.0.{number}" for number in range(10, 16)}
+    more = [joined(service(name), assigned(f"Service default/{name}", ips[name])) for name in ips]
+    more += [node("n3"), spec(POOL, addresses=["10.0.0.0/24"])]
+    async with running((*SPEAKERS, "n3"), *more) as cluster:
+        await asyncio.sleep(WARNING_S)
+        cluster["n1"].passes_probes = False
+        await asyncio.sleep(WARNING_S)
+        calls = cluster["n2"].calls
+    bursts = Counter(sorted(at for call in calls if call.startswith("probe") for at in calls[call]))
+    assert max(bursts.values()) == 16
+    assert min(later - at for at, later in pairwise(bursts)) == pytest.approx(0.002)
+
+
+@in_virtual_time
+async def test_a_claimant_is_looked_up_among_the_nodes_ten_times_a_second(monkeypatch):
+    lookups = []
+
+    def no_addresses(_mac):
+        lookups.append(clock.now())
+        return []
+
+    monkeypatch.setattr("ferrolb.speaker.members.component.addresses_of", no_addresses)
+    ip = ip_address(IP).packed
+    claim = encode_arp(ArpPacket(b"\xff" * 6, GATEWAY_MAC, REQUEST, GATEWAY_MAC, ip, bytes(6), ip))
+    async with running(ONE_SPEAKER, NO_PROBES) as cluster:
+        for _ in range(100):
+            cluster.network.carry("eth0", claim)
+            await asyncio.sleep(0.01)
+    assert 9 <= len(lookups) <= 10

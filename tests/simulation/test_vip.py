@@ -31,6 +31,11 @@ def test_a_pair_of_events(first, second):
         assert faults_of(case) == [], case
 
 
+def test_a_node_that_was_paused_while_all_servers_became_slow_does_not_seem_better():
+    case = Case(Setup(nodes=4, seed=910675), ((0.0, "all are slow", 0), (0.9, "pause", 1)))
+    assert faults_of(case) == []
+
+
 @pytest.mark.parametrize(("own_s", "others_s"), [(3, 0.3), (0.3, 3)])
 def test_the_failover_time_of_the_holder_applies(own_s, others_s):
     world, owner = started(failover_s=others_s)

@@ -48,7 +48,7 @@ from ferrolb.model import (
 )
 from ferrolb.protocols.arp_ndp import Announcer, ArpBudget
 from ferrolb.vip.cluster_words import ClusterWords
-from ferrolb.vip.server import Check, Checks, LastChecks, Server
+from ferrolb.vip.server import STEADY_S, Check, Checks, LastChecks, Server
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -210,6 +210,8 @@ class Holder:
 
         Send them only after the interface's virtual IPs have been changed to match `held`.
         """
+        if self.has_started and now > self._acted_at + STEADY_S:
+            self._checks.on_pause(now=now)
         if now > self._acted_at + self._lifetime_s:
             self._yields_until = now + HANDOVER_S
             self._decide_at = now

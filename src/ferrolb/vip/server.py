@@ -104,7 +104,7 @@ _MOST_WORDS_FIRST: Final = sorted(Server, key=lambda state: -len(state.value))
 class Checks:
     """Derives the state of this node's API server from its checks.
 
-    It has no timer, so a pause of this program is not taken for one of the server.
+    It has no timer, so a pause of this program is not taken for a failure of the server.
     """
 
     def __init__(self) -> None:
@@ -122,6 +122,12 @@ class Checks:
             self._failing_since = inf
         else:  # a starting server refuses anonymous requests for a moment
             self._judge(Check.FAILED if is_unchecked else check, now)
+
+    def on_pause(self, *, now: float) -> None:
+        """Note that this program has not run for `STEADY_S`, and may have missed late answers."""
+        self._late_at = now
+        if self.state is Server.READY:
+            self.state = Server.SLOW
 
     def _judge(self, check: Check, now: float) -> None:
         if check is Check.PASSED:

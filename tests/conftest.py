@@ -28,6 +28,7 @@ pytest_plugins = [
     "tests.support.failed_tests",
     "tests.support.lab_fixtures",
     "tests.support.lab_report",
+    "tests.support.slow_files",
 ]
 
 collect_ignore = ["ui", "kernel", "kubeadm", "ovn", "older_kubernetes", "fresh_debian"]

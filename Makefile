@@ -348,7 +348,7 @@ IN_OTHER_SUITES := $(patsubst %,tests/%.py,$(addprefix envtest/test_,healthy vip
   $(addprefix lab/test_,churn file_edits forwarding forwarding_upgrade one_address planned_upgrade replies vip_members))
 with_variants = $(filter-out $(IN_OTHER_SUITES),$(sort $(shell grep -rlE --include='test_*.py' 'support\.repetitions|mark\.long' $(1))))
 
-test-variants: kubectl manifests ## [50 min] the repetitions and variants of the tests in memory
+test-variants: setup manifests ## [50 min] the repetitions and variants of the tests in memory
 	@$(LONG) $(call run_tests,$(call with_variants,$(QUICK) $(SIMULATIONS)))
 
 test-variants-lab: lab-programs manifests ## [50 min, go, lab] those of test-lab and test-tools, with all routers and faults

@@ -219,7 +219,7 @@ def test_status_object_follows_the_owner(cluster, judge):
         cluster.wait_status("followed", other)
     finally:
         judge.revive("stop", node)
-    wait_until("the first owner has it back", lambda: cluster.nodes_answering(ip) == {node})
+    cluster.wait_back(node, ip)
     cluster.wait_status("followed", node)
     wait_until("its event is the newest", lambda: newest_owner(cluster, "followed") == node)
 
@@ -252,7 +252,7 @@ def test_crashed_owner_is_replaced_within_the_bound(cluster, judge):
     finally:
         judge.heal("port-down", node)
         judge.revive("kill", node)
-    wait_until("the owner has it back", lambda: cluster.nodes_answering(ipv4) == {node})
+    cluster.wait_back(node, ipv4)
 
 
 def test_metrics_and_probes_tell_the_truth(cluster, judge):

@@ -64,13 +64,14 @@ class Cluster(LabCluster):
         return [line for line in lines if line.startswith("ferrolb_layer2_standing_in")]
 
     @contextmanager
-    def absent(self, fault, node):
-        self.judge.fault(fault, node)
+    def absent(self, fault, owner):
+        self.judge.fault(fault, owner)
         try:
-            yield [one for one in NODES if one != node]
+            yield [one for one in NODES if one != owner]
         finally:
-            self.judge.revive(fault, node)
-            self.wait_started(node)
+            self.judge.revive(fault, owner)
+            self.wait_started(owner)
+            self.wait_back(owner, *IPS)
 
     def claimants(self, since):
         return {one.node for one in self.judge.witness.claims(since) if one.kind.is_claim}

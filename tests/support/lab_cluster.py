@@ -112,6 +112,13 @@ class LabCluster(Kubectl):
 
         return str(wait_until(f"one of {sorted(allowed)} answers for {ip}", check))
 
+    def wait_back(self, node: str, *ips: str) -> None:
+        """Wait until the addresses have returned to a node: that is later than it is ready."""
+        wait_until(
+            f"{node} has {', '.join(ips)} back",
+            lambda: all(self.nodes_answering(ip) == {node} for ip in ips),
+        )
+
     def wait_silent(self, ip: str) -> None:
         """Wait until nobody answers."""
         wait_until(f"nobody answers for {ip}", lambda: not self.nodes_answering(ip))

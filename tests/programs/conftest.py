@@ -1,6 +1,7 @@
 import gc
 
 import pytest
+import structlog
 from tests.fakes.memory_platform import replace_platform
 from tests.programs.sights import Sight
 
@@ -16,6 +17,27 @@ def memory_hosts(monkeypatch, only_errors_logged, caplog):
     gc.enable()
     assert [line for line in only_errors_logged if "exc_info" in line] == []
     assert [record for record in caplog.get_records("call") if record.exc_info] == []
+
+
+class Log:
+    """The lines of all programs, at every level."""
+
+    def __init__(self, lines):
+        self.lines = lines
+
+    def __call__(self, level, message):
+        """Return the fields of each such line."""
+        return [
+            {name: value for name, value in line.items() if name not in ("log_level", "event")}
+            for line in self.lines
+            if (line["log_level"], line["event"]) == (level, message)
+        ]
+
+
+@pytest.fixture
+def log(only_errors_logged):
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger("debug"))
+    return Log(only_errors_logged)
 
 
 def pytest_assertrepr_compare(op, left, right):

@@ -49,6 +49,7 @@ from ferrolb.platform.kube import UnreachableError
 from ferrolb.platform.net import KUBELET_PORT
 from ferrolb.protocols.arp_ndp import ArpPacket, encode_arp
 from ferrolb.speaker.layer2.leftovers import Leftovers
+from ferrolb.speaker.members.membership import Members
 
 
 def recreate_service(cluster):
@@ -104,6 +105,28 @@ async def test_speakers_that_start_together_wait_a_second_for_an_unready_one():
         cluster["n2"].has_healthy_proxy = False
         assert (await cluster.after(1 - AT_ONCE_S)).owners == []
         assert (await cluster.after(1)).owners == ["n1"]
+
+
+@in_virtual_time
+async def test_a_failed_node_that_returns_with_metallb_is_recorded_as_back(log, monkeypatch):
+    """MetalLB's speaker sends no messages of its own, so only the gossip tells that it lives."""
+
+    def states_of_n1():
+        records = (line["record"] for line in log("info", "decision"))
+        return [one["state"] for one in records if (one["by"], one.get("name")) == ("n2", "n1")]
+
+    async with running(SPEAKERS, NO_PROBES, for_s=2 * REPORT_S) as cluster:
+        cluster.unplug("n1")
+        cluster.kill("n1")
+        await asyncio.sleep(10)
+        assert states_of_n1() == ["silent"]
+        cluster.change(SLOW_FAILOVER)
+        monkeypatch.setattr(Members, "send", lambda *_, **__: None)
+        cluster["n1"].is_killed = False
+        cluster.plug("n1")
+        cluster.start("n1")
+        await asyncio.sleep(REPORT_S)
+        assert states_of_n1() == ["silent", "back"]
 
 
 @in_virtual_time

@@ -1,28 +1,6 @@
 import asyncio
 
 import pytest
-import structlog
-
-
-class Log:
-    """The lines of all programs, at every level."""
-
-    def __init__(self, lines):
-        self.lines = lines
-
-    def __call__(self, level, message):
-        """Return the fields of each such line."""
-        return [
-            {name: value for name, value in line.items() if name not in ("log_level", "event")}
-            for line in self.lines
-            if (line["log_level"], line["event"]) == (level, message)
-        ]
-
-
-@pytest.fixture
-def log(only_errors_logged):
-    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger("debug"))
-    return Log(only_errors_logged)
 
 
 @pytest.fixture

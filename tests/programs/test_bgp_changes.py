@@ -62,6 +62,12 @@ CHANGES = {
     "a Service": native({WEB: None}, f"no route {IP}/32 from n1 via 10.0.9.1 path=[64500]"),
     "local endpoints": native(pods("n2"), "no status bgp web n1 ['r'] owned by ['Pod']", LOCAL),
     "a peer": native({PEER: None}, "no session n1 asn=64500 id=10.0.9.1 hold=90", takes_s=HOLD_S),
+    "a second peer": native(
+        spec("BGPPeer s", myASN=64500, peerASN=ASN, peerAddress="10.0.7.7"),
+        "gauge n1 metallb_bgp_pending_prefixes_total*10.0.7.7",
+        reported_s=5 + REPORT_S,  # a new speaker awaits the session so long
+        undoing_takes_s=HOLD_S,
+    ),
     "a peer's name": native(
         {PEER: None, "BGPPeer s": BGP[PEER]},
         "status bgp web n1 ['s']",

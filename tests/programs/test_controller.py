@@ -95,14 +95,15 @@ async def test_each_count_of_a_pool_has_its_own_field_and_metric():
         assert f"gauge c1 metallb_allocator_{name}_total(p)={value}" in sight.lines
 
 
-@pytest.mark.parametrize("is_known_at_start", [True, False])
+@pytest.mark.parametrize(
+    "at_start",
+    [node_addresses("n2", IP), {}, {"Node n2": None}],
+    ids=["known", "renumbered", "new"],
+)
 @in_virtual_time
-async def test_a_nodes_address_is_avoided_while_the_node_has_it(is_known_at_start):
-    owner = node_addresses("n2", IP)
-    async with running(
-        CONTROLLER, TWO_ADDRESSES, {WEB: None}, owner if is_known_at_start else {}
-    ) as cluster:
-        cluster.change(owner)
+async def test_a_nodes_address_is_avoided_while_the_node_has_it(at_start):
+    async with running(CONTROLLER, TWO_ADDRESSES, {WEB: None}, at_start) as cluster:
+        cluster.change(node_addresses("n2", IP))
         await asyncio.sleep(AT_ONCE_S)
         cluster.change(service("web"))
         assert f"address web {SECOND_IP}" in await cluster.after(AT_ONCE_S)

@@ -23,6 +23,7 @@ from tests.programs.objects import (
     MAINTENANCE,
     NO_GOSSIP,
     NO_PROBES,
+    POOL,
     REPLY_VIA,
     SECOND,
     SECOND_IP,
@@ -199,3 +200,33 @@ async def test_the_node_with_one_of_many_named_interfaces_answers(profile, count
     named = spec(LAYER2, interfaces=names), link("n2", names[0])
     async with running(SPEAKERS, NO_PROBES, profile, *named) as cluster:
         assert (await cluster.after(WARNING_S)).owners == ["n2"]
+
+
+@in_virtual_time
+async def test_a_speaker_with_too_many_interfaces_to_tell_warns_and_takes_over(log, monkeypatch):
+    monkeypatch.setattr("ferrolb.protocols.records.replica.MAX_FACTS_BYTES", 1000)
+    many = (link("n2", f"vlan{number}", f"fd00:{number}::2/64") for number in range(1, 60))
+    async with running(SPEAKERS, NO_PROBES, spec(LAYER2, interfaces=["eth0"])) as cluster:
+        cluster.change(*many)
+        await asyncio.sleep(REPORT_S)
+        assert log("warning", "too many interfaces to tell the other speakers: exclude some")
+        cluster.unplug("n1")
+        assert f"answer {IP} by n2" in await cluster.after(1)
+
+
+@in_virtual_time
+async def test_new_addresses_are_spread_over_the_speakers_that_have_the_api():
+    spread = annotated(LAYER2, "placement", "spread")
+    async with running((*SPEAKERS, "n3"), node("n3"), NO_PROBES, spread, {WEB: None}) as cluster:
+        cluster["n1"].api.cut()
+        await asyncio.sleep(REPORT_S)
+        cluster.change(service("web"), assigned(WEB, IP), TWO_SERVICES)
+        sight = await cluster.after(REPORT_S)
+        assert sorted(line.split()[3] for line in sight.matching("answer")) == ["n2", "n3"]
+
+
+@in_virtual_time
+async def test_a_routed_address_is_probed_although_no_interface_has_its_subnet():
+    far = spec(POOL, addresses=["203.0.113.1/32"]) | assigned(WEB, "203.0.113.1")
+    async with running(SPEAKERS, BGP, far) as cluster:
+        assert "fact n1 lanes.answered=203.0.113.1" in await cluster.after(2 * REPORT_S)

@@ -324,3 +324,18 @@ async def test_a_defect_in_the_webhooks_is_logged_and_restarts_only_them(disturb
         cure()
         await asyncio.sleep(2)
         assert cluster["c1"].webhooks
+
+
+@in_virtual_time
+async def test_secrets_are_listed_only_in_the_own_namespace_as_its_role_allows(monkeypatch):
+    paths = set()
+    list_page = Client.list_page
+
+    def note(client, path, options=None):
+        paths.add(path)
+        return list_page(client, path, options)
+
+    monkeypatch.setattr(Client, "list_page", note)
+    async with running(CONTROLLER, SERVED, REGISTERED) as cluster:
+        assert is_trusted(cluster)
+    assert {path for path in paths if "secrets" in path} == {f"/api/v1/namespaces/{OWN}/secrets"}

@@ -73,6 +73,12 @@ def test_a_hard_reset_is_sent_only_if_both_sides_know_it(capability, is_enabled,
     assert last_words(peer.stop(subcode=Cease.PEER_DECONFIGURED, now=1)) == expected
 
 
+@pytest.mark.parametrize("is_enabled", [True, False])
+def test_with_graceful_restart_the_router_closes_first_so_that_it_reads_the_reason(is_enabled):
+    events = established(WITH_N, is_enabled=is_enabled).stop(subcode=Cease.PEER_DECONFIGURED, now=1)
+    assert [one.peer_closes_first for one in events if isinstance(one, Drop)] == [is_enabled]
+
+
 @pytest.mark.parametrize(
     ("body", "text"),
     [("0609 0602 0178", "Administrative Shutdown (6/2): x"), ("0609 06", "Hard Reset (6/9)")],

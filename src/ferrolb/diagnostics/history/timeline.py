@@ -6,7 +6,6 @@ from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from functools import lru_cache
 from itertools import accumulate
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
@@ -18,11 +17,11 @@ from ferrolb.diagnostics.history.causes import (
     INTENDED,
     crash_cause,
     layer2_cause,
-    node_cause,
     refusal_cause,
     route_cause,
 )
 from ferrolb.diagnostics.history.changes import Change
+from ferrolb.diagnostics.history.witnesses import Partition, Witnesses
 from ferrolb.diagnostics.report import name_some
 from ferrolb.model import quote_short, quote_some
 
@@ -39,9 +38,6 @@ _TOGETHER: Final = timedelta(seconds=10)
 
 It is long enough even if speakers detect failures with MetalLB's slower gossip timers.
 """
-
-_MUTUAL: Final = timedelta(seconds=2)
-"""The time within which both sides of a network partition notice it."""
 
 EFFECTS: Final = frozenset({"noIPAllocated", "ipNotAllowed"})
 """Cause codes for announcements that ended only because the address or its pool was taken away."""
@@ -160,11 +156,7 @@ class _Timeline:
 
     def __init__(self, entries: Sequence[Entry]) -> None:
         self.changes: list[Change] = []
-        self._reports: dict[str, dict[str, list[Entry]]] = defaultdict(dict)  # by node, reporter
-        for entry in entries:
-            if entry.record.kind == "speaker":
-                self._reports[entry.record.name].setdefault(entry.record.by, []).append(entry)
-        self._reporters = lru_cache(self._find_reporters)  # asked for each Service of a record
+        self._witnesses = Witnesses(entries)
         self._announced: dict[str, dict[str, Change]] = {}  # on layer 2, by Service and address
         self._routes: dict[str, dict[str, Change]] = defaultdict(dict)  # by node and Service
         self._speakers: dict[str, Change] = {}
@@ -213,13 +205,13 @@ class _Timeline:
         state = record.state
         last = self._speakers.get(record.name)
         was = "" if last is None else last.record.state
-        if state == "silent" and self._reporters("crashed", node, change.at):
+        if state == "silent" and self._witnesses.saw_crash(node, change.at):
             return
         what = f"the speaker on {node} {_SPEAKER_STATES[state]}"
-        if state == "silent" and (split := self._split(node, record.by, change.at)):
-            if split[2] == record.by:
+        if state == "silent" and (partition := self._partition(node, change)):
+            if partition.isolated == record.by:
                 return
-            change, what = replace(change, code=split[0]), split[1]
+            change, what = replace(change, code=partition.code), partition.phrase
         if state == was != "started" or (state == "back" and was not in {"silent", "crashed"}):
             return
         is_fault = state in {"silent", "crashed"}
@@ -305,11 +297,11 @@ class _Timeline:
         code, why = layer2_cause(record, None if last is None else last.record)
         if code == "noAdvertisement" and not source and record.pool in self._routed:
             return
-        if code == "speakerSilent" and self._reporters("crashed", source, change.at):
+        if code == "speakerSilent" and self._witnesses.saw_crash(source, change.at):
             # only some speakers have a connection whose end shows the crash
             code, why = crash_cause(record)
-        if code == "speakerSilent" and (split := self._split(source, record.by, change.at)):
-            code, why, isolated = split
+        if code == "speakerSilent" and (partition := self._partition(source, change)):
+            code, why, isolated = partition
             if isolated == record.by:  # the old node has continued to answer
                 if record.target == record.by:
                     what = f"was also announced by {record.by}"
@@ -324,6 +316,9 @@ class _Timeline:
         self.changes.append(
             replace(change, what=f"{change.what} ({first})") if own.keys() - {first} else change
         )
+
+    def _partition(self, silent: str, change: Change) -> Partition | None:
+        return self._witnesses.partition(silent, change.record.by, change.at)
 
     def _move(self, change: Change, last: Change | None) -> Change:
         source, target = change.source, change.target
@@ -345,34 +340,6 @@ class _Timeline:
             outage_s = max((change.at - failure.at).total_seconds(), 0.0)
         what = f"moved from {source} to {target}"
         return replace(change, what=what, outage_s=outage_s, is_fault=is_fault)
-
-    def _split(self, silent: str, reporter: str, at: datetime) -> tuple[str, str, str] | None:
-        """Describe a network partition if two speakers each logged the other as silent; else None.
-
-        Return the cause code, a phrase for the user, and the isolated node ("" if that is unclear).
-        """
-        of_silent, of_reporter = (
-            self._reporters("silent", node, at) for node in (silent, reporter)
-        )
-        if silent not in of_reporter:
-            return None
-        if len(of_silent) == len(of_reporter):
-            pair = " and ".join(sorted((silent, reporter)))
-            return "partition", f"the speakers on {pair} could not reach each other", ""
-        node = silent if len(of_silent) > len(of_reporter) else reporter
-        return *node_cause("cutOff", node), node
-
-    def _find_reporters(self, state: str, node: str, at: datetime) -> set[str]:
-        """Return the speakers that logged `node` as being in `state` around the time `at`."""
-        found = set()
-        for reporter, reports in self._reports[node].items():
-            start, end = (bisect_right(reports, limit, key=_AT) for limit in (at, at + _MUTUAL))
-            recent = (
-                entry for entry in reports[max(start - 1, 0) : end] if at - entry.at < _TOGETHER
-            )
-            if any(entry.record.state == state for entry in recent):
-                found.add(reporter)
-        return found
 
 
 def _is_repetition(change: Change, last: Change, speaker: Change | None) -> bool:

@@ -109,6 +109,30 @@ def test_the_view_of_an_isolated_node_is_not_reported_as_a_move(asked):
     assert "also announced by n2" in asked(text, "shop/other")["verdict"]
 
 
+def reports(*rows):
+    return "".join(
+        line(at, kind="speaker", by=by, name=name, state=it) for at, by, name, it in rows
+    )
+
+
+N2_IS_SILENT = reports(*(("03:14:07", by, "n2", "silent") for by in ("n1", "n3")))
+
+
+@pytest.mark.parametrize(("of_n1", "of_n3"), [("03:14:10", "03:14:08"), ("03:14:14", "03:14:22")])
+def test_an_isolated_node_may_notice_it_long_after_the_others(asked, of_n1, of_n3):
+    alone = reports((of_n1, "n2", "n1", "silent"), (of_n3, "n2", "n3", "silent"))
+    text = N2_IS_SILENT + MOVE + alone
+    assert "moved from n2 to n1, because n2 was cut off" in asked(text)["verdict"]
+    assert "n3 fell silent" not in str(asked(text, "node", "n3"))
+
+
+@pytest.mark.parametrize("noticed", ["03:14:12", "03:14:15"], ids=["as it wakes", "later"])
+def test_a_paused_speaker_that_misses_another_afterwards_was_not_cut_off(asked, noticed):
+    back = reports(("03:14:12", "n3", "n2", "back"))
+    text = N2_IS_SILENT + MOVE + back + reports((noticed, "n2", "n1", "silent"))
+    assert "because the speaker on n2 was silent" in str(asked(text))
+
+
 def test_a_partition_of_two_nodes_is_not_reported_as_a_measured_outage(asked):
     pairs = [("n1", "n2"), ("n2", "n1")]
     text = "".join(line("03:14:06", kind="speaker", by=a, name=b, state="silent") for a, b in pairs)

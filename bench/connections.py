@@ -128,6 +128,7 @@ class _Events:
         self._await_owner(owner)
         with self._holding(Event.MAINTENANCE):
             self._take_address_from(owner)
+        self._ask_for_failback()
         with self._holding(Event.RETURN):
             self._mark(owner, is_out=False)
             self._await_owner(owner)
@@ -187,6 +188,12 @@ class _Events:
         if self._trial.is_metallb:
             mark = {"labels": {EXCLUDE_LABEL: value}}
         self._ask(lambda api: api.patch(NODES.path(None, node), {"metadata": mark}))
+
+    def _ask_for_failback(self) -> None:
+        """With the policy `Local`, FerroLB's default is to leave an address where it is."""
+        path = L2_ADVERTISEMENTS.path(DEFAULT_NAMESPACE, "on-link")
+        failback: JsonObject = {"annotations": {"ferrolb.io/failback": "immediate"}}
+        self._ask(lambda api: api.patch(path, {"metadata": failback}))
 
     def _take_address_from(self, node: str) -> None:
         self._mark(node, is_out=True)

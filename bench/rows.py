@@ -93,7 +93,7 @@ SECTIONS: Final = {
             Row("crash_broken", "the speaker crashes, and starts at once"),
             Row("long_crash_broken", "it crashes, and starts after 10 s"),
             Row("maintenance_broken", "the node goes into maintenance"),
-            Row("return_broken", "the node returns from maintenance"),
+            Row("return_broken", "`failback=immediate`: the node returns from maintenance"),
             Row("leave_broken", "BGP: one of three nodes leaves"),
             Row("join_broken", "BGP: it joins"),
             Row("pause_ms", "longest pause of an unbroken one", "ms"),

@@ -22,7 +22,7 @@ from tests.roles.metallb import metallb_manifests
 from tests.roles.recording import Upstream
 from tests.support.api_server import ApiServer, Kind, running_api_server
 from tests.support.cluster import Kubectl, Process, free_port, pool, service, start, wait_until
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import IS_LONG, amount, variants
 from tests.support.webhook_caller import ask, configuration, review
 
 SERVICES = "/api/v1/namespaces/default/services"
@@ -200,7 +200,7 @@ def take_over(world: World, old: Controller, new: Controller, fault: str) -> flo
 
 
 @pytest.mark.rule("HA-1")
-@pytest.mark.parametrize(("count", "duration"), [(200, 2), (4, 15)] if IS_LONG else [(10, 2)])
+@pytest.mark.parametrize(("count", "duration"), variants((amount(10, long=200), 2), long=[(4, 15)]))
 def test_late_writes_of_the_old_leader_fail(world, count, duration):
     world.create(*EARLY)
     old, new = world.start("--port=0", duration=duration), None

@@ -31,10 +31,17 @@ mkdir "$guest/logs"
 printf '%q ' env HOME="$HOME" FERROLB_ENVTEST_DIR="${FERROLB_ENVTEST_DIR:-}" .venv/bin/pytest -v --color=no --tb=short \
   --durations=0 -p no:cacheprovider --confcutdir=tests/kernel tests/kernel "$@" >"$guest/logs/command"
 
+preload=
+if grep -qw amx_tile /proc/cpuinfo; then
+  scripts/install_packages.sh compiler
+  preload=$guest/xstate.so
+  gcc -O2 -shared -fPIC -Wl,-z,now -o "$preload" scripts/guest_xstate.c
+fi
+
 # On one core its system calls are several times faster. It signals its whole process group when it
 # ends, and may leave helpers behind: so it gets a session and a PID namespace of its own.
 core=$(awk -F '[-,\t]' '/^Cpus_allowed_list/ {print $NF}' /proc/self/status)
 TMPDIR=/dev/shm timeout --foreground -s KILL 30m unshare --net --pid --fork --kill-child setsid --fork --wait taskset -c "$core" \
-  "$guest/root/usr/bin/linux.uml" mem=2G rootfstype=hostfs rootflags=/ ro quiet con=null con0=null,fd:1 \
+  env LD_PRELOAD="$preload" "$guest/root/usr/bin/linux.uml" mem=2G rootfstype=hostfs rootflags=/ ro quiet con=null con0=null,fd:1 \
   uml_dir="$guest/logs" init="$PWD/scripts/test_kernel.sh" FERROLB_GUEST=1 </dev/null | cat || true
 [ -e "$guest/logs/passed" ] || { echo "failed; the programs' logs are in $guest/logs" >&2 && exit 1; }

@@ -2,6 +2,7 @@
 
 A part that fails, or that this machine cannot run, does not stop the others; the summary lists
 both. With FERROLB_TEST_STRICT set, as in CI, a part that was left out is a failure too.
+A part that runs pytest fails unless a test passes, in any of its calls.
 A part with `+` runs beside the later ones, on the CPU time that they leave.
 A second run on the machine waits for the first: tests that count lost requests need the CPU.
 """
@@ -19,7 +20,7 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import IO, Final, NamedTuple
 
 from ferrolb.sandbox.lab import Problem, check_machine, check_real_nodes
 
@@ -39,6 +40,9 @@ def _metallb() -> str:
 
 _MAKE: Final = ("make", "--no-print-directory")
 _LOWEST_PRIORITY: Final = 19
+_PASSED: Final = "passed"
+_NONE_PASSED: Final = "none passed"
+"""What tests/support/outcomes.py writes for a call of pytest. Any other line is a failed test."""
 
 OBSTACLES: Final[dict[str, Callable[[], str]]] = {
     "go": lambda: "" if shutil.which("go") else "needs Go",
@@ -87,34 +91,39 @@ def run_parts(parts: Iterable[Part], on_end: Callable[[Outcome], None] = lambda 
     passed: list[str] = []
     left_out: list[str] = []
     failed: list[str] = []
+    failed_tests: list[str] = []
 
-    def await_end(part: Part, process: subprocess.Popen[bytes]) -> None:
+    def await_end(part: Part, process: subprocess.Popen[bytes], outcomes: IO[str]) -> None:
         began = time.monotonic()
         status = process.wait()
         seconds = time.monotonic() - began
         remark = "in the background" if part.is_in_background else f"{seconds:.0f} s"
+        lines = outcomes.read().splitlines()
+        failed_tests.extend(line for line in lines if line not in {_PASSED, _NONE_PASSED})
+        if status == 0 and _NONE_PASSED in lines and _PASSED not in lines:
+            status, remark = 1, "every test was skipped"
         (failed if status else passed).append(f"{part.target}: {remark}")
         if status >= 0:
             on_end(Outcome(part.target, status == 0, seconds))
 
     with _machine_lock(), ThreadPoolExecutor() as threads, ExitStack() as stack:
-        failed_tests = stack.enter_context(tempfile.NamedTemporaryFile("r", encoding="utf-8"))
-        environment = {**os.environ, "FERROLB_FAILED_TESTS": failed_tests.name}
         background: list[Future[None]] = []
         for part in parts:
             if obstacles := part.obstacles():
                 left_out.append(f"{part.target}: {obstacles}")
                 continue
             say(f"== make {part.target}")
+            outcomes = stack.enter_context(tempfile.NamedTemporaryFile("r", encoding="utf-8"))
+            environment = {**os.environ, "FERROLB_TEST_OUTCOMES": outcomes.name}
             if part.is_in_background:
                 process = stack.enter_context(_in_background(part.target, environment))
-                background.append(threads.submit(await_end, part, process))
+                background.append(threads.submit(await_end, part, process, outcomes))
             else:
                 process = subprocess.Popen([*_MAKE, part.target], env=environment)
-                await_end(part, stack.enter_context(process))
+                await_end(part, stack.enter_context(process), outcomes)
         for ending in background:
             ending.result()
-        failed += failed_tests.read().splitlines()
+    failed += failed_tests
     for title, lines in {"passed": passed, "left out": left_out, "FAILED": failed}.items():
         if lines:
             say(f"== {title}", *lines)

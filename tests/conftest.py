@@ -25,9 +25,9 @@ settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "fixed"))
 os.environ["FERROLB_DMI_DIR"] = "/nonexistent"
 
 pytest_plugins = [
-    "tests.support.failed_tests",
     "tests.support.lab_fixtures",
     "tests.support.lab_report",
+    "tests.support.outcomes",
     "tests.support.slow_files",
 ]
 

@@ -47,13 +47,35 @@ def test_no_part_stops_the_next(tmp_path, first, strict, status, ending):
 def test_the_summary_ends_with_the_failed_test_and_its_message(tmp_path):
     (tmp_path / "test_it.py").write_text("def test_loss(): raise OSError('3 requests\\nlost')")
     (tmp_path / "Makefile").write_text(
-        f"bad: ; {sys.executable} -m pytest -p tests.support.failed_tests\nlast: ; :\n"
+        f"bad: ; {sys.executable} -m pytest -p tests.support.outcomes\nlast: ; :\n"
     )
     argv = sys.executable, ROOT / "scripts/run_parts.py", "bad", "last"
     done = run(*argv, cwd=tmp_path, TMPDIR=str(tmp_path), PYTHONPATH=str(ROOT))
     last = done.stdout.splitlines()[-1]
     assert last.startswith("test_it.py::test_loss: ")
     assert last.endswith("OSError: 3 requests lost")
+
+
+@pytest.mark.parametrize(
+    ("calls", "passes"),
+    [
+        (["-k skipped"], False),
+        (["-k skipped -p xdist.plugin -n 1"], False),
+        (["-p xdist.plugin -n 1"], True),
+        (["-k passed", "-k skipped"], True),
+        (["--collect-only"], True),
+    ],
+)
+def test_a_part_that_skips_every_test_fails(tmp_path, calls, passes):
+    tests = "import pytest\ndef test_passed(): pass\ndef test_skipped(): pytest.skip()"
+    (tmp_path / "test_it.py").write_text(tests)
+    command = f"{sys.executable} -m pytest --disable-plugin-autoload -p tests.support.outcomes"
+    recipe = " && ".join(f"{command} {call}" for call in calls)
+    (tmp_path / "Makefile").write_text(f"other: ; {command}\npart: ; {recipe}\n")
+    argv = sys.executable, ROOT / "scripts/run_parts.py", *([] if passes else ["other"]), "part"
+    done = run(*argv, cwd=tmp_path, TMPDIR=str(tmp_path), PYTHONPATH=str(ROOT))
+    assert (done.returncode == 0) == passes, done.stdout + done.stderr
+    assert done.stdout.endswith("== FAILED\npart: every test was skipped\n") != passes
 
 
 def test_a_second_run_waits_for_the_first(tmp_path):

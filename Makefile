@@ -12,7 +12,6 @@ MODE ?= layer2
 API ?= dev
 ARGS ?=
 ARCH ?=
-MINUTES ?= 10
 PYTHON ?= python3
 OLDEST := 1.34.3
 BEFORE_OLDEST := 1.34.0
@@ -48,7 +47,7 @@ NODES = can-run-nodes envtest-build manifests $(IMAGE)
 PARTS := manifests lab-programs:go +kubernetes-programs:go,nodes test +test-simulation +site test-lab:go,lab test-tools \
   test-ui:browser test-kernel-short:guest envtest:go test-nodes:go,nodes test-kubeadm:go,nodes
 # scripts/results.py says which tests a part's pass depends on. `check` reads them all.
-RELEASE_PARTS = check $(PARTS) test-upgrades:go,nodes test-newest:go,nodes
+RELEASE_PARTS = check $(PARTS) test-upgrades:go,nodes test-newest:go,nodes test-seeds
 # conda-forge has the oldest version ready-made. To compile the pinned one would add a quarter of an hour.
 KUBERNETES_OF_PARTS = $(if $(FERROLB_KUBERNETES)$(FERROLB_ENVTEST_DIR),,$(if $(call has,micromamba),$(call with_kubernetes,$(OLDEST))))
 
@@ -191,7 +190,7 @@ build/py-spy/.set-up: requirements/profile.txt | $(STAMP)
 coverage: setup check manifests ### test, test-simulation, test-lab and test-tools, slower, and which branches of the code no test has been to
 	@$(IN_VENV) scripts/coverage.sh $(QUICK) tests/smoke $(SIMULATIONS) $(LABS) tests/roles $(TOOLS)
 
-soak: $(STAMP) ### random faults in simulated clusters, for ten minutes; ARGS="--seconds 60" or "--speakers 1000"; STORY="..." replays one
+soak: $(STAMP) ### random faults in simulated clusters, for ten minutes; ARGS="--minutes 1" or "--speakers 1000"; STORY="..." replays one
 	@$(BIN)/python -m tests.support.soak $(ARGS) $(if $(STORY),--story "$(STORY)")
 
 mutate: kubectl build/mutmut/.set-up ### which broken rules the quick tests miss; ARGS="--package allocation --seed 2 --size 100"
@@ -271,7 +270,7 @@ publish: can-push can-build-image $(STAMP) ### build, sign and push a whole rele
 	@$(BIN)/python scripts/publish.py "$${REGISTRY-}" "$${KEY-}" --rebuild "$${REBUILD:-0}" $(ARGS)
 
 release: setup ### set the version, run the tests that this tree has not passed, and tag it: VERSION=1.2.3
-	@$(KUBERNETES_OF_PARTS) PERCENT=0 $(BIN)/python scripts/release.py "$${VERSION-}" $(RELEASE_PARTS)
+	@$(KUBERNETES_OF_PARTS) PERCENT=0 MINUTES= SEED= $(BIN)/python scripts/release.py "$${VERSION-}" $(RELEASE_PARTS)
 
 clean: ### remove everything that make made
 	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .coverage .coverage.* .run dist build
@@ -282,11 +281,12 @@ clean: ### remove everything that make made
 
 test-churn: setup ; @$(LONG) $(RUN_PYTEST) -s tests/lab/test_churn.py ## [10 min, lab] memory and metric series while 14,000 Services come and go; SPEAKERS=1
 test-connections: $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_{connections,placement,busy_rollouts}.py ## [16 min, go, nodes] open connections through restarts, upgrades and reboots, in both modes of kube-proxy
-test-forwarding: $(NODES) ; @$(LONG) FERROLB_TRIAL_MINUTES=$(MINUTES) $(RUN_PYTEST) -s tests/{lab,nodes}/test_forwarding*.py ## [40 min, go, nodes] nodes that do not serve, rollouts beside MetalLB, and routine without false alarms; MINUTES=10
-test-healthy: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real FERROLB_TRIAL_MINUTES=$(MINUTES) FERROLB_TRIAL_SEED=$(SEED) $(RUN_PYTEST) -s -m long tests/envtest/test_healthy.py tests/lab/test_{file_edits,one_address}.py ## [20 min, go, lab] everyday changes and edits of files harm no other Service; MINUTES=10 SEED=1
+test-forwarding: $(NODES) ; @$(LONG) FERROLB_TRIAL_MINUTES=$(or $(MINUTES),10) $(RUN_PYTEST) -s tests/{lab,nodes}/test_forwarding*.py ## [40 min, go, nodes] nodes that do not serve, rollouts beside MetalLB, and routine without false alarms; MINUTES=10
+test-healthy: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real FERROLB_TRIAL_MINUTES=$(or $(MINUTES),10) FERROLB_TRIAL_SEED=$(SEED) $(RUN_PYTEST) -s -m long tests/envtest/test_healthy.py tests/lab/test_{file_edits,one_address}.py ## [20 min, go, lab] everyday changes and edits of files harm no other Service; MINUTES=10 SEED=1
 test-manifests: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/nodes/test_{manifests,bgp,bfd,from_frr_k8s,last_valid}.py ## [20 min, go, nodes] MetalLB's manifests with our images, on real nodes
 test-network-managers: setup ; @$(RUN_PYTEST) tests/network_managers ## [15 min, debian, lab] vip and a speaker beside systemd-networkd, NetworkManager and firewalld
 test-replies: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/{lab,nodes}/test_replies.py ## [6 min, go, nodes] reply-via and answer-ping in a lab, and on real nodes in both modes of kube-proxy
+test-seeds: $(STAMP) ; @$(BIN)/python -m tests.support.soak --minutes $(or $(MINUTES),30) $(if $(SEED),--first $(SEED)) ## [30 min] fresh seeds of all generators of faults, with the defaults and the production settings; MINUTES=30, and SEED=1 names the first
 test-switch: has-metallb $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_switch.py ## [12 min, go, nodes, metallb] from MetalLB to FerroLB and back, under traffic
 test-upgrades: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/lab/test_planned_upgrade.py tests/nodes/test_upgrades.py ## [45 min, go, nodes] from each earlier release to this one and back, under traffic
 test-vip: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) -s tests/lab/test_vip_members.py tests/envtest/test_vip*.py ## [20 min, go, lab, debian] vip under systemd, with expiring certificates, other keys and earlier releases
@@ -322,7 +322,7 @@ test-newest: ## [40 min, go, nodes] envtest, test-nodes, test-kubernetes and tes
 	unset KUBEBUILDER_ASSETS; $(MAKE) -k FERROLB_KUBERNETES= FERROLB_ENVTEST_DIR= envtest test-nodes test-kubernetes test-kubeadm
 
 test-observer: has-metallb $(NODES) ## [15 min, go, nodes, metallb] the observers beside MetalLB; MINUTES=10 SEED=1 BGP=native
-	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(MINUTES) \
+	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(or $(MINUTES),10) \
 	  FERROLB_TRIAL_SEED=$(SEED) FERROLB_TRIAL_BGP=$(BGP) $(BIN)/pytest -qs -rsf tests/nodes/test_trial.py $(ARGS)
 
 test-older-kubernetes: $(NODES) ## [10 min, go, nodes, micromamba] controller and speakers on Kubernetes 1.25 and 1.29

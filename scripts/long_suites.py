@@ -12,7 +12,15 @@ from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import Final, NamedTuple
 
-from results import GitError, current_tree, is_rerun, record, runs_of, selecting_variable
+from results import (
+    GitError,
+    current_tree,
+    is_failing,
+    is_rerun,
+    latest_run,
+    record,
+    selecting_variable,
+)
 from run_parts import Part, run_parts, say
 from version import ROOT
 
@@ -40,6 +48,15 @@ def _read_suites() -> dict[str, _Suite]:
     }
 
 
+def failing_suites(*, apart_from: Iterable[Part]) -> list[str]:
+    """Return the names of the suites whose latest result is FAILED."""
+    ignored = {part.target for part in apart_from}
+    targets = {name: suite.part.target for name, suite in _read_suites().items()}
+    return [
+        name for name, target in targets.items() if target not in ignored and is_failing(target)
+    ]
+
+
 def _list(suites: Iterable[_Suite]) -> None:
     for suite in suites:
         cost = ", ".join((f"{suite.minutes} min", *suite.part.needs))
@@ -47,10 +64,9 @@ def _list(suites: Iterable[_Suite]) -> None:
 
 
 def _latest_result(suite: _Suite) -> str:
-    runs = runs_of(suite.part.target)
-    if not runs:
+    run = latest_run(suite.part.target)
+    if not run:
         return "never run"
-    run = runs[-1]
     result = "passed only on a rerun" if is_rerun(run) else run.result
     day = run.finished.partition("T")[0]
     return f"{result} at {run.commit} on {day}, in {run.seconds} s"
@@ -58,8 +74,8 @@ def _latest_result(suite: _Suite) -> str:
 
 def _urgency(suite: _Suite) -> tuple[str, int]:
     """Sort by the last run. Suites that have never run come first, the shortest first."""
-    runs = runs_of(suite.part.target)
-    return (runs[-1].finished if runs else ""), suite.minutes
+    run = latest_run(suite.part.target)
+    return (run.finished if run else ""), suite.minutes
 
 
 def _due_parts(suites: Iterable[_Suite], minutes: int) -> Iterator[Part]:

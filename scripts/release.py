@@ -1,7 +1,7 @@
 """Make a release: release.py VERSION PART...; `make release VERSION=1.2.3` runs it.
 
 Commits the new version, runs the parts that this tree has not passed, and tags only when all have.
-A second call resumes. It pushes nothing.
+It refuses while any other long suite is failing. A second call resumes. It pushes nothing.
 """
 
 import os
@@ -23,6 +23,7 @@ from changelog import (
     unreleased_version,
     write_section,
 )
+from long_suites import failing_suites
 from release_gate import missing_parts, rerun_targets
 from results import GitError, git
 from run_parts import Part, parse_part, run_parts, say
@@ -53,6 +54,7 @@ def release(version: str, parts: Sequence[Part]) -> None:
     _check_repository(version)
     if variable := results.selecting_variable():
         raise ReleaseError(f"unset {variable}: a release needs all tests")
+    _check_long_suites(parts)
     _commit_version(version)
 
     os.environ.pop("MAKEFLAGS", None)  # such as --ignore-errors
@@ -61,6 +63,7 @@ def release(version: str, parts: Sequence[Part]) -> None:
     run_parts(missing_parts(parts, tree), partial(results.record, tree))
 
     _check_repository(version)  # hours have passed
+    _check_long_suites(parts)
     tree = results.current_tree()
     if missing := ", ".join(part.target for part in missing_parts(parts, tree)):
         raise ReleaseError(
@@ -89,6 +92,15 @@ def _check_repository(version: str) -> None:
         raise ReleaseError(f"commit or remove these changes first:\n{changed}")
     if git("tag", "--list", f"v{version}"):
         raise ReleaseError(f"the tag v{version} exists already")
+
+
+def _check_long_suites(parts: Sequence[Part]) -> None:
+    """A failing suite that is one of the parts is no obstacle: the gate runs it again."""
+    if names := " ".join(failing_suites(apart_from=parts)):
+        raise ReleaseError(
+            f"the latest result of these long suites is FAILED: {names}\n"
+            f'  Mend the cause, and run: make test-long SUITE="{names}"'
+        )
 
 
 def _commit_version(version: str) -> None:

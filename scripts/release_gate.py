@@ -1,17 +1,17 @@
 """Which parts a tree has yet to pass before it is released.
 
-A pass holds until the code or the part's own tests change. The site's also ends when the manual
-changes. If any other part passed with another manual, the tests that read it must pass again.
+A pass holds until the code or the part's own tests change, or the part fails. The site's also ends
+when the manual changes. If any other part passed with another manual, the tests that read it must
+pass again.
 """
 
 from collections.abc import Sequence
 from typing import Final
 
-from results import Run, Tree, is_rerun, runs_of
+from results import Run, Tree, is_failing, is_rerun, latest_run_on
 from run_parts import Part
 
 _MANUAL_TESTS: Final = Part("test-manual")
-_TARGETS_OF_MANUAL: Final = ("site", _MANUAL_TESTS.target)
 
 
 def missing_parts(parts: Sequence[Part], tree: Tree) -> list[Part]:
@@ -32,9 +32,6 @@ def _required_passes(parts: Sequence[Part], tree: Tree) -> dict[Part, Run | None
 
 
 def _valid_pass(part: Part, tree: Tree) -> Run | None:
-    """Return the part's latest run on these files, if it passed."""
-    code = tree.code_of(part.target)
-    runs = [run for run in runs_of(part.target) if run.code == code]
-    if part.target in _TARGETS_OF_MANUAL:
-        runs = [run for run in runs if run.manual == tree.manual]
-    return runs[-1] if runs and runs[-1].has_passed else None
+    """Return the part's latest run on these files, if it passed and the part is not failing."""
+    run = latest_run_on(tree, part.target)
+    return run if run and run.has_passed and not is_failing(part.target) else None

@@ -1,6 +1,7 @@
 """The results of long suites and of a release's parts, which `tests/results.tsv` keeps.
 
-Lines are only appended, so git can merge the runs of several machines.
+The file has each target's latest run, and what the gate needs. Git merges it by union, so it may
+also have older or repeated lines, in any order, until the next run prunes it.
 """
 
 import hashlib
@@ -8,6 +9,8 @@ import os
 import re
 import stat
 import subprocess
+import threading
+from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
@@ -42,14 +45,18 @@ _FOLDERS_OF_PARTS: Final = {
     "test-kubeadm": ("kubeadm",),
     "test-upgrades": ("lab", "nodes"),
     "test-newest": ("envtest", "roles", "integration", "e2e", "contract", "nodes", "kubeadm"),
+    "test-seeds": (),
     "site": (),
 }
 """The folders of `tests/` from which a part runs tests. Any other target may run all of them."""
 
+_TARGETS_OF_MANUAL: Final = ("site", "test-manual")
 _TEST_FILE: Final = re.compile(r"tests/(?P<folder>\w+)/(?:\w+/)*(?P<module>test_\w+)\.py")
 _IMPORT: Final = re.compile(r"^ *(?:from|import) tests\..*", re.MULTILINE)
 _SELECTING: Final = ("ARGS", "PYTEST_ADDOPTS")
 _DIGEST_LENGTH: Final = 16
+_WRITING: Final = threading.Lock()
+"""A part in the background ends in a thread of its own."""
 
 
 class GitError(Exception):
@@ -148,7 +155,7 @@ def selecting_variable() -> str | None:
 
 
 def record(tree: Tree, outcome: Outcome) -> None:
-    """Append the outcome of a run that began on this tree."""
+    """Add the outcome of a run that began on this tree, and prune the file."""
     run = Run(
         finished=f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}",
         target=outcome.target,
@@ -158,20 +165,63 @@ def record(tree: Tree, outcome: Outcome) -> None:
         code=tree.code_of(outcome.target),
         manual=tree.manual,
     )
-    with FILE.open("a", encoding="utf-8") as file:
-        file.write("\t".join(run) + "\n")
+    with _WRITING:
+        with FILE.open("a", encoding="utf-8") as file:
+            file.write("\t".join(run) + "\n")
+        prune(tree)
 
 
-def runs_of(target: str) -> list[Run]:
-    """Return the recorded runs of a target, the oldest first."""
-    rows = (line.split() for line in FILE.read_text(encoding="utf-8").splitlines())
-    runs = [Run(*row) for row in rows if target in row]
-    return sorted(runs, key=lambda run: run.finished)
+def prune(tree: Tree) -> None:
+    """Keep each target's latest run, its latest on this tree, and what makes them reruns."""
+    kept: list[Run | None] = []
+    for target in sorted({run.target for run in _runs()}):
+        for run in filter(None, (latest_run_on(tree, target), latest_run(target))):
+            kept += [_failure_before(run), run]
+    runs = sorted(dict.fromkeys(filter(None, kept)), key=lambda run: run.finished)
+    lines = ("\t".join(row) + "\n" for row in (Run._fields, *runs))
+    FILE.write_text("".join(lines), encoding="utf-8")
+
+
+def latest_run(target: str) -> Run | None:
+    """Return a target's latest run, on whichever files."""
+    return next(_newest_first(target), None)
+
+
+def latest_run_on(tree: Tree, target: str) -> Run | None:
+    """Return a target's latest run on those files of this tree on which its result depends."""
+    code = tree.code_of(target)
+    runs = (run for run in _newest_first(target) if run.code == code)
+    if target in _TARGETS_OF_MANUAL:
+        runs = (run for run in runs if run.manual == tree.manual)
+    return next(runs, None)
+
+
+def is_failing(target: str) -> bool:
+    """Return whether a target's latest run has failed. One that has never run is not failing."""
+    run = latest_run(target)
+    return run is not None and not run.has_passed
 
 
 def is_rerun(run: Run) -> bool:
     """Return whether a run passed although its target has also failed on the same files."""
-    return run.has_passed and any(
-        not other.has_passed and other.code == run.code and other.manual == run.manual
-        for other in runs_of(run.target)
+    return _failure_before(run) is not None
+
+
+def _failure_before(run: Run) -> Run | None:
+    failures = (
+        other
+        for other in _newest_first(run.target)
+        if not other.has_passed and (other.code, other.manual) == (run.code, run.manual)
     )
+    return next(failures, None) if run.has_passed else None
+
+
+def _newest_first(target: str) -> Iterator[Run]:
+    """Within one second, the later line is the newer run."""
+    runs = sorted(_runs(), key=lambda run: run.finished)
+    return (run for run in reversed(runs) if run.target == target)
+
+
+def _runs() -> list[Run]:
+    rows = (tuple(line.split()) for line in FILE.read_text(encoding="utf-8").splitlines())
+    return [Run(*row) for row in rows if row and row != Run._fields]

@@ -18,7 +18,8 @@ SCRIPTS = (
     "version",
 )
 ENTRY = f"""
-OURS = --old-file=setup STAMP= BIN={Path(sys.executable).parent} RELEASE_PARTS='test +site'
+GATE = test +site
+OURS = --old-file=setup STAMP= BIN={Path(sys.executable).parent} RELEASE_PARTS='$(GATE)'
 release test-long: ; @$(MAKE) --no-print-directory --file=Makefile $(OURS) $@
 .DEFAULT:
 \t@echo $@$(MINUTES) >> ../ran; cp src/ferrolb/__init__.py ../tested
@@ -67,6 +68,17 @@ def make_repository(folder, files):
 
 def set_recipe(folder, target, script):
     (folder.parent / f"{target}.sh").write_text(script)
+
+
+def result_line(target, result, *, finished="2000-01-01T00:00:00Z"):
+    """Return a line of tests/results.tsv, from a run on other files."""
+    return f"{finished}\t{target}\t{result}\t1\t0a1b2c3d\tcode\tmanual\n"
+
+
+def add_results(folder, *lines):
+    """Append lines, as a merge does."""
+    with (folder / "tests/results.tsv").open("a") as file:
+        file.writelines(lines)
 
 
 def targets_run_by(folder, *arguments, passes=True):

@@ -3,13 +3,16 @@
 import re
 import shutil
 import sys
+from datetime import UTC, datetime
 
 import pytest
 from tests.support.small_repository import (
     ROOT,
+    add_results,
     commit,
     git,
     make_repository,
+    result_line,
     run,
     set_recipe,
     targets_run_by,
@@ -147,13 +150,40 @@ def test_failure_of_git_is_rolled_back(repository, step):
     assert f"git {step} failed" in refusal(repository, "2.0.0")
 
 
-def test_gate_has_all_of_ci_and_the_site_newest_and_upgrades():
+def test_gate_has_all_of_ci_and_the_site_newest_upgrades_and_seeds():
     def parts(goal):
         command = run(ROOT, "make", "--dry-run", goal).stdout.splitlines()[-1]
         return set(re.findall(r" \+?([a-z-]+)", command.partition(".py")[2]))
 
     assert {"test", "site"} < parts("test-all")
-    assert parts("release") == parts("test-all") | {"check", "test-newest", "test-upgrades"}
+    suites = {"test-newest", "test-upgrades", "test-seeds"}
+    assert parts("release") == parts("test-all") | {"check"} | suites
+
+
+def test_failed_long_suites_refuse_a_release_until_they_pass(repository, tmp_path):
+    add_results(repository, result_line("test-vip", "FAILED"), result_line("test-ovn", "FAILED"))
+    add_results(repository, result_line("test-no-longer-a-suite", "FAILED"))
+    assert 'make test-long SUITE="ovn vip"' in refusal(repository, "2.0.0")
+    assert not (tmp_path / "ran").exists()
+    add_results(repository, result_line("test-vip", "passed"), result_line("test-ovn", "passed"))
+    assert targets_run_by(repository, *RELEASE) == ["test", "site"]
+
+
+def test_a_long_suite_that_fails_meanwhile_gives_no_tag(repository):
+    line = result_line("test-vip", "FAILED")
+    set_recipe(repository, "test", f"printf '{line}' >> tests/results.tsv")
+    assert 'SUITE="vip"' in run(repository, "make", *RELEASE, check=False).stderr
+    assert git(repository, "tag") == ""
+
+
+def test_the_gate_repeats_its_own_failed_suite_in_full_even_after_a_pass(repository):
+    release = (*RELEASE, "GATE=test-seeds site", "MINUTES=1")
+    set_recipe(repository, "site", "false")
+    targets_run_by(repository, *release, passes=False)
+    now = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"
+    add_results(repository, result_line("test-seeds", "FAILED", finished=now))
+    set_recipe(repository, "site", "true")
+    assert targets_run_by(repository, *release) == ["test-seeds", "site"]
 
 
 def test_parts_see_the_new_version_and_a_release_does_not_resume(repository, tmp_path):
@@ -182,6 +212,12 @@ def test_another_clone_repeats_only_the_failed_part_and_names_it(failed_site, tm
     git(tmp_path, "clone", *identity, failed_site, "clone")
     assert targets_run_by(tmp_path / "clone", *RELEASE) == ["site"]
     assert "Passed only on a rerun: site" in git(tmp_path / "clone", "tag", "-n9")
+
+
+def test_a_pass_on_this_tree_outlasts_a_later_one_on_other_files(failed_site):
+    add_results(failed_site, result_line("test", "passed", finished="2999-01-01T00:00:00Z"))
+    assert targets_run_by(failed_site, *RELEASE) == ["site"]
+    assert git(failed_site, "tag") == "v2.0.0"
 
 
 @pytest.mark.parametrize(

@@ -101,8 +101,7 @@ check: $(STAMP) ## Check format, lint, imports, types, generated files and links
 	$(BIN)/pytest -qq --collect-only tests/contract > /dev/null # each difference of the API server is documented
 
 # The checks use one core, so they run beside the tests. With $(MAKE), --dry-run would run the line.
-test: lab-packages kubectl ## Run the checks, the quick tests and one lab; ARGS go to pytest
-	@scripts/fetch_manifests.sh build/manifests || echo "the tests of MetalLB's manifests are left out"
+test: lab-packages kubectl manifests ## Run the checks, the quick tests and one lab; ARGS go to pytest
 	@trap wait EXIT; make --no-print-directory check & $(call run_tests,$(QUICK)); wait $$!
 	@$(if $(ARGS),,$(IN_VENV) $(BIN)/pytest -q -rs tests/smoke)
 
@@ -165,7 +164,7 @@ envtest-build: ### build the real API server and what real nodes need, once (nee
 	scripts/build_envtest.sh
 	scripts/build_nodes.sh
 
-manifests: ### download MetalLB's manifests by checksum, or copy them from FERROLB_MANIFESTS
+manifests: ### copy MetalLB's manifests from FERROLB_MANIFESTS or download them, by checksum; warns of those that it cannot get
 	@scripts/fetch_manifests.sh build/manifests
 
 can-run-nodes: setup # before minutes go into building for them

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final, NoReturn
 
 import click
+from tests.support.metallb_published import with_manifest
 
 from bench.cases import CASES, steps
 from bench.page import Pages, to_pages, to_tables
@@ -35,7 +36,8 @@ PLANNED: Final = "planned"
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
     epilog="""\b
 MetalLB is measured too if FERROLB_METALLB_DIR names a folder with its programs `controller` and
-`speaker`. Use its newest release. Real nodes also need `make manifests`.
+`speaker`. Use its newest release. Real nodes take the newest manifest that `make manifests`
+has got for it.
 \b
 Each step's results are kept until FerroLB's code, MetalLB, Python, Kubernetes or the machine
 changes, so an interrupted run resumes. A failed step is reported and left out, with exit status 1.
@@ -165,7 +167,7 @@ def main(  # noqa: PLR0913 - one for each option
             _planned(work, results / "planned.jsonl", page)
         _planned(work, planned_results.PUBLISHED, page or PAGE)
     wanted = list(steps(cases or CASES, runs=runs or sizes.repeats, has_metallb=has_metallb()))
-    saved = Saved(results, sizes, metallb=metallb)
+    saved = Saved(results, sizes, metallb=metallb and with_manifest(metallb))
     if not kept_only:
         run([step for step in wanted if cases or not saved.get(step)], sizes, saved)
     done = {step: result for step in wanted if (result := saved.get(step))}

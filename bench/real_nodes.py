@@ -7,6 +7,8 @@ import time
 from pathlib import Path
 from typing import Final
 
+import yaml
+
 from bench.programs import ROOT, BenchError
 from ferrolb.cli.lab_options import find_kube_proxy, find_node_programs
 from ferrolb.sandbox.lab import (
@@ -28,12 +30,15 @@ def build_image(folder: Path) -> tuple[Path, Path]:
 
 
 def pack_metallb(folder: Path) -> tuple[Path, Path]:
-    """Return MetalLB's images and manifest."""
+    """Return MetalLB's images, and a manifest that names them."""
     from tests.nodes import real_metallb  # noqa: PLC0415 - it loads pytest and the tests' fixtures
 
-    manifest = real_metallb.METALLB_MANIFEST
-    if not manifest.exists():
-        raise BenchError(f"{manifest} is missing: run `make manifests`")
+    if not real_metallb.METALLB_MANIFEST.exists():
+        raise BenchError(
+            f"no manifest of MetalLB up to {real_metallb.VERSION}: see `make manifests`"
+        )
+    manifest = folder / "metallb.yaml"
+    manifest.write_text(yaml.safe_dump_all(real_metallb.metallb_objects()), encoding="utf-8")
     try:
         return real_metallb.write_metallb_images(folder), manifest
     except FileNotFoundError as error:

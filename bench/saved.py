@@ -21,7 +21,7 @@ class Done:
     """Of its start, UTC."""
     commit: str
     metallb: str
-    """MetalLB's release; empty in a run without it."""
+    """MetalLB's release, and its manifest's if that differs; empty in a run without it."""
     took_s: float
     others_cores: float
     """How many cores other programs kept busy meanwhile, on average."""

@@ -11,6 +11,7 @@ import pytest
 import structlog
 from hypothesis import HealthCheck, settings
 from tests.fakes.devserver import DevServer, Kubectl, run_devserver
+from tests.support.metallb_published import NEWEST
 from tests.support.repetitions import IS_LONG, examples
 
 # The same examples in every run; `HYPOTHESIS_PROFILE=random make test` looks for new ones.
@@ -33,6 +34,10 @@ pytest_plugins = [
 
 collect_ignore = ["ui", "kernel", "kubeadm", "ovn", "older_kubernetes", "fresh_debian"]
 """They need further software, such as a browser, and run only if named, as `make test-ui` does."""
+
+
+def pytest_report_header() -> str:
+    return f"newest manifests of MetalLB: {NEWEST}"
 
 
 @pytest.hookimpl(wrapper=True)

@@ -4,6 +4,8 @@ import re
 from pathlib import Path
 from typing import NamedTuple
 
+from tests.support.metallb_published import with_manifest
+
 import ferrolb
 from bench.machine import commit
 from bench.programs import BenchError
@@ -21,7 +23,7 @@ def make_build(product: Product, folder: Path, *, image: Path | None) -> Build:
     """Build into a folder, unless there is an image of FerroLB with its manifest beside it."""
     if product is Product.METALLB:
         archive, manifest = pack_metallb(folder)
-        return Build(archive, manifest, _tag(manifest))
+        return Build(archive, manifest, with_manifest(_tag(manifest)))
     if image:
         manifest = image.with_name("ferrolb.yaml")
         return Build(image, manifest, _tag(manifest))

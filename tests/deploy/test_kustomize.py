@@ -16,7 +16,7 @@ from tests.support.installers import (
     run,
     write_overlay,
 )
-from tests.support.metallb_published import MISSING, REFERENCE, published
+from tests.support.metallb_published import MISSING, NEWEST, published
 
 pytestmark = pytest.mark.rule("DEP-4")
 
@@ -120,10 +120,10 @@ def paths_of(value, path=""):
                 yield from paths_of(inner, f"{path}/{key}")
 
 
-@pytest.mark.skipif(not published(f"{REFERENCE}-native"), reason=MISSING)
+@pytest.mark.skipif(not published(f"{NEWEST}-native"), reason=MISSING)
 def test_what_a_patch_can_name_in_metallbs_base_is_there(tmp_path):
     ours = kustomize(tmp_path, "webhooks")
-    for theirs in published(f"{REFERENCE}-native"):
+    for theirs in published(f"{NEWEST}-native"):
         found = ours[f"{theirs['kind']}/{theirs['metadata']['name']}"]
         if "Role" not in theirs["kind"] and theirs["kind"] != "CustomResourceDefinition":
             assert set(paths_of(theirs)) - set(paths_of(found)) == set(), theirs["kind"]

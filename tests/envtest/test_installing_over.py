@@ -13,7 +13,7 @@ from tests.support.cluster import Cluster, pool, running_cluster
 from tests.support.frr_k8s_cluster import DEFINITION
 from tests.support.installers import Helm, objects_in, pod_of
 from tests.support.manual import REPOSITORY, Administrator, Terminal, documented
-from tests.support.metallb_published import MISSING, REFERENCE, published
+from tests.support.metallb_published import MISSING, NEWEST, published
 from tests.support.metallb_release import FRR_K8S, frr_k8s_objects, own_objects, write_metallb_chart
 from tests.support.repetitions import IS_LONG
 from tests.support.routing import peer_object
@@ -25,7 +25,7 @@ from ferrolb.sandbox.envtest import find_binaries
 SYSTEM = "-n=metallb-system"
 PEERS = "bgppeers.metallb.io"
 ARGO_CD = "--field-manager=argocd-controller"
-PUBLISHED = ("v0.13.12-frr", "v0.14.9-native", "v0.15.3-frr", f"{REFERENCE}-frr-k8s")
+PUBLISHED = ("v0.13.12-frr", "v0.14.9-native", "v0.15.3-frr", f"{NEWEST}-frr-k8s")
 
 
 @pytest.fixture

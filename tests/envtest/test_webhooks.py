@@ -15,13 +15,13 @@ import yaml
 from tests.support.api_server import Kind
 from tests.support.cluster import Cluster, free_port, pool, running_cluster, wait_until
 from tests.support.examples import blocks, is_shown
-from tests.support.metallb_published import MISSING, REFERENCE, published
+from tests.support.metallb_published import MISSING, NEWEST, published
 from tests.support.webhook_caller import NAMESPACE
 
 PROGRAMS = ("Deployment", "DaemonSet")
 
 
-@pytest.fixture(scope="module", params=["v0.13.12-native", f"{REFERENCE}-native"])
+@pytest.fixture(scope="module", params=["v0.13.12-native", f"{NEWEST}-native"])
 def cluster(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Cluster]:

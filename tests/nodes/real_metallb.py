@@ -1,58 +1,70 @@
 """MetalLB itself on real nodes.
 
 `FERROLB_METALLB_DIR` names a folder with the files `controller` and `speaker`, copied out of
-MetalLB's images. Both are linked statically, so an image needs nothing else. They may be of any
-release whose manifest `make manifests` downloads.
+MetalLB's images. Both are linked statically, so an image needs nothing else. They are installed
+by their release's manifest. If that is not here, the newest earlier one gets their images.
 """
 
 import os
 import shutil
+import sys
 import tempfile
+from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 import pytest
+import yaml
 from bench.programs import BenchError, metallb_version
 from tests.nodes.conftest import MACHINE, wait_installed
-from tests.nodes.metallb_manifests import wait_webhooks
+from tests.nodes.metallb_manifests import objects_of, wait_webhooks
 from tests.support.lab_cluster import LabCluster
-from tests.support.metallb_published import FOLDER, REFERENCE
+from tests.support.metallb_published import FOLDER, newest_release, with_manifest
+from tests.support.neighbours import METALLB
 
 from ferrolb.sandbox.oci import Image, ImageConfig, pack_layer, write_archive
 
 
 def _version() -> str:
-    try:
-        return metallb_version() or REFERENCE
-    except BenchError:  # a build of MetalLB's main branch has no version
-        return REFERENCE
+    with suppress(BenchError):  # a build of MetalLB's main branch has no version
+        if version := metallb_version():
+            return version
+    return METALLB[-1].version
 
 
 VERSION = _version()
-METALLB_MANIFEST = FOLDER / f"metallb-{VERSION}-native.yaml"
+MANIFEST_VERSION = newest_release(up_to=VERSION)
+METALLB_MANIFEST = FOLDER / f"metallb-{MANIFEST_VERSION}-native.yaml"
+IMAGES = {program: f"quay.io/metallb/{program}:{VERSION}" for program in ("controller", "speaker")}
 
 needs_metallb = pytest.mark.skipif(
     not os.environ.get("FERROLB_METALLB_DIR") or not METALLB_MANIFEST.exists(),
-    reason=f"needs the programs of MetalLB {VERSION} in FERROLB_METALLB_DIR, and its manifest",
+    reason=f"needs MetalLB's programs in FERROLB_METALLB_DIR, and a manifest up to {VERSION}",
 )
 
 
+def metallb_objects(mode: str = "native") -> list[dict[str, Any]]:
+    """Return the objects of the manifest, with the images of `write_metallb_images`."""
+    print(f"installing MetalLB {with_manifest(VERSION)}", file=sys.stderr)  # noqa: T201 - part of the result
+    return objects_of(f"metallb-{MANIFEST_VERSION}-{mode}.yaml", IMAGES)
+
+
 def write_metallb_images(folder: Path) -> Path:
-    """Return a new archive in `folder` with both images, named as in MetalLB's manifest."""
+    """Return a new archive in `folder` with both images, named as MetalLB names them."""
     images = []
-    for program in ("controller", "speaker"):
+    for program, name in IMAGES.items():
         with tempfile.TemporaryDirectory() as root:
             shutil.copy(Path(os.environ["FERROLB_METALLB_DIR"], program), root)
             Path(root, program).chmod(0o755)
             layer = pack_layer(Path(root), compression=0)
         config = ImageConfig(architecture=MACHINE, entrypoint=[f"/{program}"])
-        name = f"quay.io/metallb/{program}:{VERSION}"
         images.append(Image(names=[name], layers=[layer], config=config))
     write_archive(folder / "metallb.tar", images)
     return folder / "metallb.tar"
 
 
 def install_metallb(cluster: LabCluster) -> None:
-    """Apply MetalLB's unchanged manifest and wait until it accepts configuration."""
-    cluster.kubectl("apply", "-f", str(METALLB_MANIFEST))
+    """Apply MetalLB's manifest and wait until it accepts configuration."""
+    cluster.apply(yaml.safe_dump_all(metallb_objects()))
     wait_installed(cluster)
     wait_webhooks(cluster)

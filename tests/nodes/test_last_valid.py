@@ -7,7 +7,7 @@ from tests.nodes import metallb_manifests as manifests
 from tests.nodes.conftest import IMAGE, MANIFEST, PATIENCE, PROGRAMS, node_options, wait_installed
 from tests.support.cluster import pool, wait_until
 from tests.support.lab_router import FAR, N1, N2, ROUTER, web
-from tests.support.metallb_published import MISSING, REFERENCE
+from tests.support.metallb_published import MISSING, NEWEST
 from tests.support.repetitions import IS_LONG
 from tests.support.routing import bfd_object, bgp_ad, peer_object
 
@@ -30,7 +30,7 @@ def manifest(name):
     )
 
 
-@pytest.fixture(params=["ours", f"metallb-{REFERENCE}-native.yaml"])
+@pytest.fixture(params=["ours", f"metallb-{NEWEST}-native.yaml"])
 def network(request, tmp_path_factory):
     """Two real nodes without webhooks, and FRR as their router."""
     text, folder = manifest(request.param), tmp_path_factory.mktemp("valid")

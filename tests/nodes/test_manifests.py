@@ -1,6 +1,6 @@
 """MetalLB's manifests, and its operator, run with our images, and traffic gets through.
 
-`make test-manifests` tries them all; `ARGS='-k 0.16.2-frr'` chooses. CI has `test_swap.py`.
+`make test-manifests` tries them all; `ARGS='-k 0.16.1-frr'` chooses. CI has `test_swap.py`.
 """
 
 import importlib.resources
@@ -29,7 +29,7 @@ from tests.nodes.traffic import WEB_POOL
 from tests.support.cluster import service, wait_until
 from tests.support.frr_k8s_cluster import left_by_metallb
 from tests.support.lab_cluster import LabCluster
-from tests.support.metallb_published import MISSING, REFERENCE
+from tests.support.metallb_published import MISSING, NEWEST
 from tests.support.repetitions import IS_LONG
 from tests.support.routing import bgp_ad, peer_object
 from tests.support.scraping import scraper
@@ -82,6 +82,8 @@ def router(cluster: LabCluster) -> None:
 @pytest.fixture
 def installed(bare: LabCluster, name: str, request: pytest.FixtureRequest) -> Iterator[LabCluster]:
     """The nodes with this manifest's objects; afterwards they are bare again."""
+    if name not in NAMES:
+        pytest.skip(MISSING)
     if "frr" in name and "external" not in name:
         request.getfixturevalue("frr")
     text = yaml.safe_dump_all(manifests.objects_of(name, PROGRAMS))
@@ -187,7 +189,7 @@ def test_services_of_the_chapter_get_their_addresses_and_traffic(installed, name
         assert not installed.get("events", SYSTEM, "--field-selector=reason=MissingRight")["items"]
 
 
-@pytest.mark.parametrize("name", [f"metallb-{REFERENCE}-frr-k8s.yaml"])
+@pytest.mark.parametrize("name", [f"metallb-{NEWEST}-frr-k8s.yaml"])
 def test_what_was_configured_for_bgp_is_left_to_frr_k8s(installed, name):
     # MetalLB's speakers wrote it while frr-k8s, which is not here, answered these webhooks
     webhooks = "frr-k8s-validating-webhook-configuration"

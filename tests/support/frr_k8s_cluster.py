@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import yaml
 from tests.support.cluster import wait_until
-from tests.support.metallb_published import REFERENCE, published
+from tests.support.metallb_published import NEWEST, published
 from tests.support.netns import PrivateWorld
 
 NAMESPACE: Final = "metallb-system"
@@ -20,7 +20,7 @@ N1: Final = "node-a"
 
 def frr_definition() -> dict[str, Any]:
     """Return frr-k8s's own definition where it is here, else a permissive one."""
-    for one in published(f"{REFERENCE}-frr-k8s"):
+    for one in published(f"{NEWEST}-frr-k8s"):
         if one["metadata"]["name"] == DEFINITION:
             return one
     schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}

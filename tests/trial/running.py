@@ -8,8 +8,8 @@ from contextlib import contextmanager
 
 import yaml
 from tests.nodes.conftest import running_nodes, wait_installed
-from tests.nodes.metallb_manifests import is_frr_k8s, objects_of, wait_webhooks
-from tests.nodes.real_metallb import VERSION, write_metallb_images
+from tests.nodes.metallb_manifests import is_frr_k8s, wait_webhooks
+from tests.nodes.real_metallb import metallb_objects, write_metallb_images
 from tests.support.lab_router import RoutedCluster
 from tests.trial.changes import METALLB, NODES, PAUSE_S, Outage
 from tests.trial.evidence import OBSERVER
@@ -36,7 +36,7 @@ def metallb_cluster(folder, mode):
         cluster = RoutedCluster(folder=folder, kubeconfig=up.kubeconfig, lab=up.lab)
         cluster.start_router()
         cluster.kubectl("cordon", *NODES[1:])
-        objects = objects_of(f"metallb-{VERSION}-{mode}.yaml", {})
+        objects = metallb_objects(mode)
         cluster.apply(yaml.safe_dump_all(one for one in objects if not is_frr_k8s(one)))
         for node in NODES:
             cluster.lab.add_pod(f"web-{node}", node, labels={"app": "web"})

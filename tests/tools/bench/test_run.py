@@ -12,6 +12,7 @@ from bench.programs import ROOT, BenchError
 from bench.rows import HEADLINES, SECTIONS
 from click.testing import CliRunner
 from tests.fakes.metallb_programs import write_metallb_programs
+from tests.support.metallb_published import with_manifest
 
 
 class Bench:
@@ -134,8 +135,8 @@ def test_another_metallb_is_measured_again_and_named_on_the_pages(bench, tmp_pat
     write_metallb_programs(tmp_path, "1.2.4")
     bench.run()
     assert bench.measured == everything
-    assert "beside MetalLB v1.2.4," in bench.page.read_text()
-    assert "with MetalLB v1.2.4," in bench.measurements.read_text()
+    assert f"beside MetalLB {with_manifest('v1.2.4')}," in bench.page.read_text()
+    assert f"with MetalLB {with_manifest('v1.2.4')}," in bench.measurements.read_text()
 
 
 def test_a_metallb_without_a_version_is_refused(bench, tmp_path):

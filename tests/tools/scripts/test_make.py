@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.support.metallb_published import newest_release, with_manifest
 
 ROOT = Path(__file__).parents[3]
 MANIFEST = "metallb-v1.2.3-frr-k8s.yaml"
@@ -105,16 +106,38 @@ def test_a_part_in_the_background_has_its_own_temporary_folder(tmp_path):
     assert not folder.exists()
 
 
-def fetch_manifests(tmp_path, *, served, named=""):
-    """Run the script for one manifest, whose checksum is that of the text `right`."""
+def fetch_manifests(tmp_path, *, served="", named="", names=(MANIFEST,), curl=""):
+    """Run the script for manifests whose checksum is that of the text `right`."""
     script = shutil.copy(ROOT / "scripts/fetch_manifests.sh", tmp_path)
     checksum = hashlib.sha256(b"right").hexdigest()
-    (tmp_path / "manifests.sha256").write_text(f"{checksum}  {MANIFEST}\n")
-    curl = f'[[ "$*" = */v1.2.3/config/manifests/metallb-frr-k8s.yaml ]] && printf {served}'
+    (tmp_path / "manifests.sha256").write_text("".join(f"{checksum}  {one}\n" for one in names))
+    curl = curl or f'[[ "$*" = */v1.2.3/config/manifests/metallb-frr-k8s.yaml ]] && printf {served}'
     for name, text in {"go": "exit 1", "curl": curl}.items():
-        (tmp_path / name).write_text(f"#!/bin/bash\n{text}\n")
+        (tmp_path / name).write_text(f"#!/bin/bash\necho {name} >>asked\n{text}\n")
         (tmp_path / name).chmod(0o755)
     return run(script, "out", cwd=tmp_path, path=f"{tmp_path}:/usr/bin", FERROLB_MANIFESTS=named)
+
+
+@pytest.mark.parametrize(("status", "asked"), [(28, 1), (22, 3)], ids=["time-out", "not-found"])
+def test_a_release_that_no_source_has_is_a_warning_after_one_time_out(tmp_path, status, asked):
+    names = [f"metallb-{one}-native.yaml" for one in ("v1.0.0", "v1.9.0", "v1.10.0", "v2.0.0")]
+    for name in names[1:3]:
+        (tmp_path / name).write_text("right")
+    names.append("metallb-v2.0.0-frr.yaml")
+    done = fetch_manifests(tmp_path, named=".", names=names, curl=f"exit {status}")
+    assert done.returncode == 0
+    assert "warning: cannot get the manifests of MetalLB v1.0.0 v2.0.0;" in done.stderr
+    assert done.stderr.endswith("the newest that is here: v1.10.0\n")
+    assert (tmp_path / "asked").read_text().split() == ["curl"] * asked
+
+
+def test_tests_take_the_newest_manifest_that_is_not_newer_than_the_programs(tmp_path):
+    assert newest_release(folder=tmp_path) == "none"
+    for release in ("v1.9.0", "v1.10.0"):
+        (tmp_path / f"metallb-{release}-native.yaml").touch()
+    assert newest_release(folder=tmp_path) == "v1.10.0"
+    assert with_manifest("v1.10.0", folder=tmp_path) == "v1.10.0"
+    assert with_manifest("v1.9.1", folder=tmp_path) == "v1.9.1 (manifest of v1.9.0)"
 
 
 @pytest.mark.parametrize("named", ["mine", "out"])

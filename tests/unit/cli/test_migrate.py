@@ -10,7 +10,7 @@ from tests.support.checking import ask, codes_of
 from tests.support.cluster import advertisement, node, pool, service
 from tests.support.frr_k8s_cluster import left_by_metallb
 from tests.support.installers import ROOT, objects_in
-from tests.support.metallb_published import FOLDER, MISSING, REFERENCE
+from tests.support.metallb_published import FOLDER, MISSING, NEWEST, published
 from tests.support.saved import ask_saved
 from tests.unit.diagnostics.explain.test_rules import annotated, holding
 
@@ -378,14 +378,11 @@ PUBLISHED = {
     "operator/older/*-daemon.yaml": "notFound",
     "operator/frr-k8s-example/*.yaml": "notFound",
 }
-needs_manifests = pytest.mark.skipif(not FOLDER.exists(), reason=MISSING)
 
 
-@needs_manifests
-@pytest.mark.parametrize("pattern", [one for one in PUBLISHED if (FOLDER / one).parent.exists()])
+@pytest.mark.parametrize("pattern", PUBLISHED)
 def test_published_manifests_have_exactly_their_obstacles(pattern):
-    paths = sorted(FOLDER.glob(pattern))
-    assert paths
+    paths = sorted(FOLDER.glob(pattern)) or pytest.skip(MISSING)
     for path in paths:
         answer = check(path)
         expected = set(PUBLISHED[pattern].split())
@@ -394,10 +391,10 @@ def test_published_manifests_have_exactly_their_obstacles(pattern):
         assert codes_of(answer) == expected, path
 
 
-@needs_manifests
 @pytest.mark.parametrize(("mode", "code"), [("frr-k8s", "works"), ("native", "sameRouter")])
 def test_metallbs_own_frr_configurations_matter_only_without_frr_k8s(tmp_path, mode, code):
-    (tmp_path / "metallb.yaml").symlink_to(FOLDER.resolve() / f"metallb-{REFERENCE}-{mode}.yaml")
+    objects = published(f"{NEWEST}-{mode}") or pytest.skip(MISSING)
+    (tmp_path / "metallb.yaml").write_text(yaml.safe_dump_all(objects))
     (tmp_path / "bgp.yaml").write_text(yaml.safe_dump_all(left_by_metallb("n1")))
     assert check(tmp_path, "--ignore=cpuRequest")["code"] == code
 

@@ -51,7 +51,7 @@ jobs:
       - env:
           RESULTS: ${{ needs.test.outputs.results }}
         run: |
-          printf '%s\n' "$RESULTS" >> tests/results.tsv
+          printf '%s\n' "$RESULTS" >> tests/results.tsv # the next run prunes the lines that these replace
           git config user.name 'github-actions[bot]'
           git config user.email 'github-actions[bot]@users.noreply.github.com'
           git commit --message "Record the results of the long suites" tests/results.tsv

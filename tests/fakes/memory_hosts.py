@@ -43,6 +43,8 @@ class Host:
         self.drops_gossip = False
         self.forwards = True
         self.passes_probes = True
+        self.unserved = set()
+        """The Service addresses for which its proxy reaches no Pod."""
         self.has_pod_routes = True
         self.has_healthy_proxy = True
         self.has_net_admin = True
@@ -109,6 +111,8 @@ class Network:
         self.routers = {}
         self.strangers = {GATEWAY: GATEWAY_MAC}
         """Other machines on the segment eth0, which answer ARP."""
+        self.strangers_on = defaultdict(dict, eth0=self.strangers)
+        """The same for each segment."""
         self.closed_pods = set()
         self.frames = []
         """When each was sent, the host's name, and the frame."""
@@ -125,7 +129,7 @@ class Network:
         asyncio.get_running_loop().call_later(DELAY_S, self._deliver, segment, frame, sender)
 
     def _deliver(self, segment, frame, sender):
-        kernels = dict(self.strangers) if segment == "eth0" else {}
+        kernels = dict(self.strangers_on[segment])
         for host, interface in self.interfaces():
             is_addressed = frame[0] & 1 or frame[:6] == interface.mac
             if is_addressed and host.segments[interface.index] == segment and interface != sender:

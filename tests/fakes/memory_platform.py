@@ -84,8 +84,11 @@ class SynProbes:
 
     def send(self, number, syn):
         HOST.get().note(f"probe {syn.ip}:{syn.port}")
+        if not HOST.get().plugged():
+            return
         for host, interface in HOST.get().network.interfaces():
-            if interface.mac == syn.mac and host.forwards and host.passes_probes:
+            is_served = host.forwards and host.passes_probes and syn.ip not in host.unserved
+            if interface.mac == syn.mac and is_served:
                 self._replies[number] = Reply.PASSED
 
     def end_round(self):

@@ -10,7 +10,7 @@ from tests.support.bgp_table import message
 
 from ferrolb.platform import clock
 from ferrolb.platform.net import BfdReport, BfdStatus
-from ferrolb.protocols.bgp import MessageType, SessionTerms
+from ferrolb.protocols.bgp import Cease, MessageType, SessionTerms
 from ferrolb.protocols.bgp.framing import Framer
 from ferrolb.protocols.bgp.opening import decode_open
 from ferrolb.protocols.bgp.update import decode_update
@@ -25,6 +25,8 @@ class Router:
     def __init__(self):
         self.sessions = {}
         """By the host's name."""
+        self.stale = {}
+        """The routes that a graceful restart keeps, by the host's name. They never expire."""
         self.refused = set()
         self.has_graceful_restart = True
         self.ceases = []
@@ -32,8 +34,18 @@ class Router:
 
     def refuse(self, name):
         self.refused.add(name)
-        if name in self.sessions:
-            self.sessions[name].abort()
+        self.drop(name)
+
+    def drop(self, name):
+        """End a host's session, and keep none of its routes."""
+        if session := self.sessions.pop(name, None):
+            session.abort()
+        self.stale.pop(name, None)
+
+    def next_hops(self, prefix):
+        """Return the names of the hosts that get the traffic for a prefix."""
+        fresh = {name for name, session in self.sessions.items() if prefix in session.routes}
+        return fresh | {name for name, routes in self.stale.items() if prefix in routes}
 
     def hello(self):
         """Return an OPEN without a hold time, and the KEEPALIVE that confirms the speaker's."""
@@ -57,9 +69,13 @@ class Connection(OnHost, asyncio.Transport):
         self._router = self.host.network.routers.get(endpoint.address)
         self._framer = Framer()
         self._protocol = None
+        self._unsent = b""
+        self._is_reset = False
 
     def connect(self, protocol):
         self.host.note("BGP")
+        if self.host.is_killed or not self.host.plugged():
+            raise OSError(errno.EHOSTUNREACH, "no route to host")
         if self._router is None or self.host.name in self._router.refused:
             raise ConnectionRefusedError(errno.ECONNREFUSED, "refused")
         self._protocol = protocol
@@ -67,6 +83,28 @@ class Connection(OnHost, asyncio.Transport):
         self.call(protocol.data_received, self._router.hello())
 
     def write(self, data):
+        if self._protocol and not self.host.is_killed:
+            self._unsent += data
+            self.transmit()
+
+    def transmit(self):
+        """Let the router read what was written, and see a close, unless the host has no link."""
+        if not self.host.plugged():
+            return
+        data, self._unsent = self._unsent, b""
+        self._read(data)
+        if self.is_closing() and self._router.sessions.get(self.host.name) is self:
+            del self._router.sessions[self.host.name]
+            if self._is_graceful():
+                self._router.stale.setdefault(self.host.name, set()).update(self.routes)
+            else:
+                self._router.stale.pop(self.host.name, None)
+
+    def _is_graceful(self):
+        is_offered = self.open.capabilities.graceful_restart is not None
+        return is_offered and self._router.has_graceful_restart and not self._is_reset
+
+    def _read(self, data):
         for kind, body in self._framer.feed(data):
             if kind is MessageType.OPEN:
                 self.open = decode_open(body)
@@ -75,6 +113,7 @@ class Connection(OnHost, asyncio.Transport):
                 self._update(decode_update(body, SessionTerms(is_internal=self.open.asn == ASN)))
             elif kind is MessageType.NOTIFICATION:
                 self._router.ceases.append((self.host.name, body[1]))
+                self._is_reset = body[1] == Cease.HARD_RESET
                 self.abort()
 
     def _update(self, update):
@@ -83,12 +122,14 @@ class Connection(OnHost, asyncio.Transport):
                 del self.routes[_text(prefix, family)]
         for family, prefixes in update.announced.items():
             self.routes |= {_text(prefix, family): update.attributes for prefix in prefixes}
+        if update.end_of_rib:
+            self._router.stale.pop(self.host.name, None)
 
     def abort(self):
         if self._protocol:
             self.call(self._protocol.connection_lost, None)
             self._protocol = None
-            self._router.sessions.pop(self.host.name, None)
+            self.transmit()
 
     close = write_eof = abort
 

@@ -101,6 +101,7 @@ class Cluster:
             **{"tuning_file": _NO_FILE, **self._described.get("Flags gossip", {})},
         )
         flags = {"exclude_file": _NO_FILE, **self._described.get("Flags speaker", {})}
+        flags |= self._described.get(f"Flags {name}", {})
         flags["gossip"] = gossip if flags.get("gossip", True) else None
         await run_speaker(SpeakerOptions(**_COMMON, node_name=name, pod_name=name, **flags))
 
@@ -111,13 +112,13 @@ class Cluster:
         return self._group.create_task(asyncio.wait([task]))
 
     def kill(self, name):
-        """Send SIGKILL to a speaker: only its kernel says goodbye."""
+        """Send SIGKILL to a speaker: only its kernel says goodbye. Return as `stop` does."""
         host = self[name]
-        host.streams.close()
-        host.gossip.close()
+        for opened in filter(None, (host.streams, host.gossip, self.router.sessions.get(name))):
+            opened.close()
         host.api.cut()
         host.is_killed = True
-        self.stop(name)
+        return self.stop(name)
 
     def unplug(self, name):
         self[name].is_cut = True

@@ -2,6 +2,7 @@
 
 A key is "Kind name" or "Kind namespace/name". "Links n1" has a node's interfaces, and
 "Flags speaker", "Flags gossip" and "Flags controller" have fields of the programs' options.
+"Flags n1" has those of one node's speaker.
 """
 
 from base64 import b64encode

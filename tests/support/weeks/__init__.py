@@ -1,0 +1,22 @@
+"""Ordinary weeks for whole programs: controller and speakers, judged by what clients get.
+
+| module | job |
+|---|---|
+| `story`, `generator`, `shrinker`, `stored` | what happens in a week |
+| `layout`, `machines`, `kubernetes`, `router`, `world` | what surrounds the programs |
+| `clients`, `connections` | new requests on layer 2, and open connections |
+| `steps`, `week` | play a story |
+| `judge`, `limits`, `outcome` | what the manual promises, and what it excuses |
+| `planted` | faults that the judge must find |
+
+A week has only IPv4, one router and speakers of this release. No packet is late or lost by chance,
+and a speaker notices at once that it has lost the API server.
+"""
+
+from tests.support.weeks.generator import story_at
+from tests.support.weeks.shrinker import shrink
+from tests.support.weeks.stored import record
+from tests.support.weeks.story import parse_story
+from tests.support.weeks.week import faults_of, show
+
+__all__ = ["faults_of", "parse_story", "record", "show", "shrink", "story_at"]

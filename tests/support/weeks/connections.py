@@ -1,0 +1,122 @@
+"""Open TCP connections, and the way of their packets.
+
+A connection lives in the conntrack table of the node that got its first packet. Any other node
+resets it, unless the rules that the node's speaker has written pass the packet on.
+
+No kernel runs here. So a week shows whether the speakers write the right rules in time, but not
+whether nftables follows them. Nor does it show the expiry of rules, reverse path filters, TTLs,
+reused ports or clients that give up.
+"""
+
+from collections import Counter
+from dataclasses import dataclass
+from enum import Enum, auto
+
+from tests.support.weeks.kubernetes import Pod, Workload
+from tests.support.weeks.machines import Trouble
+
+from ferrolb.platform import clock
+
+FLOWS = 4
+"""For each app, so many connections are busy and as many idle: one for each of the most nodes."""
+
+
+class Fate(Enum):
+    ANSWERED = auto()
+    LOST = auto()
+    """The client will send the packet again."""
+    RESET = auto()
+
+
+@dataclass(eq=False)
+class Connection:
+    workload: Workload
+    flow: int
+    """Stands for the ports, by whose hash a router picks a next hop."""
+    is_idle: bool
+    """An idle one sends a packet only at the end of each day, and a busy one all the time."""
+    node: str
+    pod: Pod
+    pod_stops: int
+    opened_at: float
+
+    def __str__(self):
+        kind = "idle" if self.is_idle else "busy"
+        return f"{kind} connection to {self.workload.app.name} through {self.node}"
+
+
+class Connections:
+    def __init__(self, world):
+        self._world = world
+        self._open = []
+        self._nodes = {
+            ip: name
+            for name, machine in world.machines.items()
+            for card in machine.host.interfaces.values()
+            for ip in card.addresses
+        }
+
+    def open(self, workload, *, is_idle):
+        """Open those connections of an app that are missing, if a node serves them."""
+        present = {one.flow for one in self._of(workload, is_idle=is_idle)}
+        for flow in sorted(set(range(FLOWS)) - present):
+            node = self._entrance(workload, flow)
+            if node and (pods := self._world.kubernetes.backends(workload, node)):
+                ready = [pod for pod in pods if not pod.is_terminating] or pods
+                pod = ready[flow % len(ready)]
+                new = Connection(workload, flow, is_idle, node, pod, pod.stops, clock.now())
+                self._open.append(new)
+                self._count()
+
+    def send(self, workload, *, is_idle, breaks_by):
+        """Send a packet on each connection; close and return those that meet one of these fates."""
+        connections = self._of(workload, is_idle=is_idle)
+        broken = [one for one in connections if self._fate(one) in breaks_by]
+        self._close(broken)
+        return broken
+
+    def close(self, workload):
+        self._close([one for one in self._open if one.workload is workload])
+
+    def has_lost_its_end(self, connection):
+        """Return whether its node has lost power, or its Pod has stopped."""
+        machine = self._world.machines[connection.node]
+        has_died = machine.spans(Trouble.OFF, since=connection.opened_at)
+        return bool(has_died) or connection.pod.stops != connection.pod_stops
+
+    def _of(self, workload, *, is_idle):
+        return [one for one in self._open if one.workload is workload and one.is_idle is is_idle]
+
+    def _close(self, connections):
+        if connections:
+            self._open = [one for one in self._open if one not in connections]
+            self._count()
+
+    def _count(self):
+        for name, machine in self._world.machines.items():
+            own = (one for one in self._open if one.node == name)
+            machine.host.connections = Counter(str(one.workload.app.ip) for one in own)
+
+    def _entrance(self, workload, flow):
+        nodes = sorted(self._world.entrances(workload))
+        return nodes[flow % len(nodes)] if nodes else None
+
+    def _fate(self, connection):
+        if self.has_lost_its_end(connection):
+            return Fate.RESET
+        machines = self._world.machines
+        node = self._entrance(connection.workload, connection.flow)
+        is_passed_on = False
+        while node and not machines[node].is_silent:
+            if node == connection.node:
+                return Fate.LOST if machines[connection.pod.node].is_silent else Fate.ANSWERED
+            rules = machines[node].host.rules.get("connections")
+            ip = connection.workload.app.ip
+            hop = rules and (rules.onward if is_passed_on else rules.first).get(ip)
+            if not hop:
+                is_refused = is_passed_on and rules
+                has_pod = self._world.kubernetes.backends(connection.workload, node)
+                return Fate.RESET if is_refused or has_pod else Fate.LOST
+            node = self._nodes[hop.ip]
+            is_passed_on = True
+        return Fate.LOST

@@ -1,0 +1,204 @@
+"""Holds the programs to what the manual promises. Only `limits` can excuse a breach."""
+
+from dataclasses import dataclass
+
+from tests.support.weeks.connections import Fate
+from tests.support.weeks.layout import ranked
+from tests.support.weeks.limits import LIMITS, Breach, has_reason_to_move
+from tests.support.weeks.machines import Trouble
+from tests.support.weeks.outcome import Fault
+
+from ferrolb.platform import clock
+
+TICK_S = 0.1
+"""The judge looks so often."""
+
+MARGIN_S = 2.0
+"""How long anything may be wrong. When a node falls silent or returns, the failover time is added.
+
+A successor waits 0.5 s for an owner that does not act, and a client repeats its request after 1 s.
+"""
+
+_UNSERVED = (Fault.CACHED_CLIENT, Fault.NEW_CLIENT, Fault.NO_ROUTE, Fault.BAD_ROUTE)
+
+
+@dataclass
+class _Lapse:
+    began: float
+    counts_from: float
+    """The last moment at which it was excused."""
+
+
+class Judge:
+    def __init__(self, world, outcome, say):
+        self._world = world
+        self._outcome = outcome
+        self._say = say
+        self._lapses = {}
+        self._holders = {}
+        self._told = {}
+
+    def tick(self):
+        for workload in self._world.workloads:
+            if self._world.kubernetes.address_of(workload):
+                self._judge_requests(workload)
+                self._judge_moves(workload)
+                self._judge_connections(workload, is_idle=False, breaks_by=(Fate.RESET,))
+            else:
+                self._lapses.pop(workload, None)
+                self._holders.pop(workload, None)
+
+    def wake_idle_clients(self):
+        """Demand that every open connection works, and open those that are missing."""
+        for workload in self._world.workloads:
+            for is_idle in (True, False):
+                fates = (Fate.RESET, Fate.LOST)
+                self._judge_connections(workload, is_idle=is_idle, breaks_by=fates)
+
+    def remains(self):
+        """Return the breaches of a full recovery that no limit excuses."""
+        found = (one for workload in self._world.workloads for one in self._remains_of(workload))
+        return [breach for breach in found if not self._is_excused(breach)]
+
+    def judge_recovery(self):
+        for breach in self.remains():
+            self._fail(breach, "after the faults have ended")
+
+    # New requests
+
+    def _judge_requests(self, workload):
+        world = self._world
+        now = clock.now()
+        serving = world.serving(workload)
+        breaches = list(self._breaches(workload, serving))
+        self._tell(workload, serving)
+        self._add_harm({breach.fault for breach in breaches})
+        before = self._lapses.get(workload, {})
+        self._lapses[workload] = lapses = {}
+        for breach in breaches:
+            lapses[breach.fault] = lapse = before.get(breach.fault) or _Lapse(now, now)
+            if not self._is_demanded(breach, serving) or self._is_excused(breach):
+                lapse.counts_from = now
+            elif now > self._deadline(lapse):
+                self._fail(breach, f"for {now - lapse.began:.1f} s so far")
+
+    def _deadline(self, lapse):
+        shock_at = max(one.silence_changed_at for one in self._world.machines.values())
+        return max(lapse.counts_from, shock_at + self._world.settings.failover_s) + MARGIN_S
+
+    def _breaches(self, workload, serving):
+        """Yield what is wrong for an app's new requests, although some node would serve them."""
+        entrances = self._world.entrances(workload)
+        clients = self._world.clients_of(workload)
+        if clients and len(clients.answers) > 1:
+            yield Breach(Fault.TWO_ANSWERS, workload, clients.answers)
+        if not serving:
+            return
+        if clients:
+            if not entrances & serving:
+                yield Breach(Fault.CACHED_CLIENT, workload, entrances)
+            if not clients.answers & serving:
+                yield Breach(Fault.NEW_CLIENT, workload, clients.answers)
+        else:
+            if not entrances & serving:
+                yield Breach(Fault.NO_ROUTE, workload, serving)
+            if entrances - serving:
+                yield Breach(Fault.BAD_ROUTE, workload, entrances - serving)
+
+    def _is_demanded(self, breach, serving):
+        """Return whether a load balancer could do better."""
+        world = self._world
+        if breach.fault is Fault.TWO_ANSWERS:
+            return True
+        able = {node for node in serving if world.machines[node].is_working}
+        clients = world.clients_of(breach.workload)
+        if clients is None:
+            return any(map(world.router.could_have_session, able))
+        if clients.owner in world.story.unreachable:
+            return world.is_rested and self._elected(breach.workload) not in world.story.unreachable
+        return bool(able) or (clients.owner in serving and self._has_stand_in())
+
+    def _elected(self, workload):
+        """Return the node that MetalLB elects in a cluster without faults."""
+        homes = {pod.node for pod in workload.pods}
+        return ranked(workload.app.ip, homes if workload.is_local else self._world.machines)[0]
+
+    def _has_stand_in(self):
+        """Return whether a speaker that clients can reach has been running all day."""
+        world = self._world
+        return any(
+            not machine.spans(Trouble.NO_SPEAKER, since=world.day_began) and not machine.is_silent
+            for name, machine in world.machines.items()
+            if name not in world.story.unreachable
+        )
+
+    def _add_harm(self, faults):
+        harm = self._outcome.harm
+        harm.unserved_s += TICK_S * any(fault in faults for fault in _UNSERVED)
+        harm.twice_s += TICK_S * (Fault.TWO_ANSWERS in faults)
+
+    # Moves and connections
+
+    def _judge_moves(self, workload):
+        """A move is a new owner on layer 2, and a withdrawn route with BGP."""
+        clients = self._world.clients_of(workload)
+        holders = {clients.owner} - {None} if clients else self._world.entrances(workload)
+        left = self._holders.get(workload, set()) - holders
+        self._holders[workload] = holders
+        self._outcome.harm.moves += len(left)
+        if left and not has_reason_to_move(self._world, workload):
+            self._judge(Breach(Fault.NEEDLESS_MOVE, workload, left), "away from that node")
+
+    def _judge_connections(self, workload, *, is_idle, breaks_by):
+        connections = self._world.connections
+        fault = Fault.IDLE_CONNECTION if is_idle else Fault.BUSY_CONNECTION
+        for connection in connections.send(workload, is_idle=is_idle, breaks_by=breaks_by):
+            if not connections.has_lost_its_end(connection):
+                self._outcome.harm.broken += 1
+                self._say(f"the {connection} breaks")
+            self._judge(Breach(fault, workload, {connection.node}, connection), "held it")
+        connections.open(workload, is_idle=is_idle)
+
+    # Recovery
+
+    def _remains_of(self, workload):
+        world = self._world
+        if world.kubernetes.address_of(workload) != str(workload.app.ip):
+            yield Breach(Fault.NO_ADDRESS, workload, set())
+            return
+        serving = world.serving(workload)
+        yield from (b for b in self._breaches(workload, serving) if self._is_demanded(b, serving))
+        if clients := world.clients_of(workload):
+            if (named := world.kubernetes.nodes_in_status(workload)) != [clients.owner]:
+                yield Breach(Fault.WRONG_STATUS, workload, set(named))
+        elif missing := serving - world.entrances(workload):
+            yield Breach(Fault.MISSING_ROUTE, workload, missing)
+
+    # Verdicts
+
+    def _judge(self, breach, details):
+        if not self._is_excused(breach):
+            self._fail(breach, details)
+
+    def _is_excused(self, breach):
+        if limit := LIMITS.excuse(breach, self._world):
+            self._outcome.excuses[limit] += 1
+        return limit is not None
+
+    def _fail(self, breach, details):
+        if breach.fault not in self._outcome.faults:
+            text = f"{breach.workload.app.name} ({_listed(breach.nodes)}) {details}"
+            self._outcome.fail(breach.fault, self._say(f"FAULT: {breach.fault}: {text}"))
+
+    def _tell(self, workload, serving):
+        state = f"goes to {_listed(self._world.entrances(workload))}"
+        if clients := self._world.clients_of(workload):
+            state += f", belongs to {clients.owner}, new clients get {_listed(clients.answers)}"
+        state += f"; would be served by {_listed(serving)}"
+        if self._told.get(workload) != state:
+            self._told[workload] = state
+            self._say(f"{workload.app.name} {state}")
+
+
+def _listed(nodes):
+    return " ".join(sorted(nodes)) or "none"

@@ -1,0 +1,79 @@
+"""The networks and settings of a week, as the objects that a user would apply."""
+
+from dataclasses import dataclass
+from hashlib import sha256
+from ipaddress import ip_network
+
+from tests.programs import objects
+from tests.support.weeks.story import Way
+
+NODES_SEGMENT = "eth0"
+"""Has the gossip, the API server and the BGP router."""
+SECOND_SEGMENT = "eth1"
+
+NEAR_POOL = ip_network("10.0.0.0/25")
+"""For layer 2, in the nodes' subnet."""
+SECOND_NETWORK = ip_network("10.1.0.0/16")
+SECOND_POOL = ip_network("10.1.0.0/25")
+"""For layer 2, if some nodes are unreachable."""
+ROUTED_POOL = ip_network("10.7.0.0/25")
+
+
+@dataclass(frozen=True)
+class Settings:
+    failover_s: float
+    is_production: bool = False
+    """Whether all that docs/production.md advises is set."""
+
+
+SETTINGS = {
+    "metal": Settings(failover_s=0.3),
+    "virtual": Settings(failover_s=3.0),
+    "production": Settings(failover_s=3.0, is_production=True),
+}
+
+_PRODUCTION = objects.joined(
+    objects.flags("speaker", keeps_connections=True, cordon_is_maintenance=True),
+    objects.annotated(objects.LAYER2, "failback", "never"),
+    objects.spec("BFDProfile usual"),
+    objects.spec(objects.PEER, enableGracefulRestart=True, bfdProfile="usual"),
+)
+
+
+def ranked(ip, nodes):
+    """Return the nodes in the order of MetalLB's election, as docs/layer2.md describes it."""
+    return sorted(nodes, key=lambda node: sha256(f"{node}#{ip}".encode()).digest())
+
+
+def controllers_of(story):
+    return ("c1", "c2") if SETTINGS[story.settings].is_production else ("c1",)
+
+
+def clients_segment(story):
+    return SECOND_SEGMENT if story.unreachable else NODES_SEGMENT
+
+
+def cards_of(story, node):
+    has_second = story.unreachable and node not in story.unreachable
+    return (NODES_SEGMENT, SECOND_SEGMENT) if has_second else (NODES_SEGMENT,)
+
+
+def installation(story):
+    """Yield the patches that describe the cluster before its first Service."""
+    settings = SETTINGS[story.settings]
+    yield {"Namespace default": {}}
+    yield {f"Pod {name}": {} for name in controllers_of(story)}
+    for node in story.nodes:
+        yield objects.node(node)
+        if SECOND_SEGMENT in cards_of(story, node):
+            yield objects.link(node, SECOND_SEGMENT, f"10.1.9.{node[1:]}/16")
+    yield objects.spec(f"IPAddressPool {Way.LAYER2}", addresses=[f"{NEAR_POOL}", f"{SECOND_POOL}"])
+    yield objects.spec(f"IPAddressPool {Way.BGP}", addresses=[f"{ROUTED_POOL}"])
+    yield objects.spec(objects.LAYER2, ipAddressPools=[Way.LAYER2.value])
+    yield objects.spec(objects.ROUTES, ipAddressPools=[Way.BGP.value])
+    yield {objects.PEER: objects.BGP[objects.PEER]}
+    yield objects.flags("gossip", failover_time_s=settings.failover_s)
+    for node in story.cordon_flag:
+        yield objects.flags(node, cordon_is_maintenance=True)
+    if settings.is_production:
+        yield _PRODUCTION

@@ -1,0 +1,167 @@
+"""What happens in a week, and its text form: one line, whose parts end at semicolons.
+
+    week metal n1 n2 n3 unreachable=n3; app a l2 Local 203.0.113.7 n1 n3 daemon-set pre-stop=3;
+    day; at 0 cut a for 2; day; at 0 patch all for 6; at 4 api n2 for 20
+
+A step's time counts from the start of its day. A day ends with a rest, once all its steps are over.
+"""
+
+from dataclasses import dataclass
+from enum import StrEnum
+from ipaddress import IPv4Address
+
+ALL = "all"
+"""The target of a step that strikes the whole cluster, or one node after the other."""
+
+
+class Way(StrEnum):
+    LAYER2 = "l2"
+    BGP = "bgp"
+
+
+class Policy(StrEnum):
+    CLUSTER = "Cluster"
+    LOCAL = "Local"
+    PAIR = "Pair"
+    """Two Services with the policy Local, for TCP and UDP, which share the address."""
+
+
+class Kind(StrEnum):
+    """`steps.Steps` has a method of the same name for each, which says what it does."""
+
+    UPDATE = "update"
+    CRASH = "crash"
+    API = "api"
+    CUT = "cut"
+    CABLE = "cable"
+    REBOOT = "reboot"
+    OFF = "off"
+    CORDON = "cordon"
+    MAINTENANCE = "maintenance"
+    PATCH = "patch"
+    ROUGH_PATCH = "rough-patch"
+    ROLLOUT = "rollout"
+    SCALE = "scale"
+    UNREADY = "unready"
+    POLICY = "policy"
+    RECREATE = "recreate"
+    CONTROLLER = "controller"
+    ROUTER = "router"
+    SWITCH = "switch"
+    BLACKOUT = "blackout"
+
+
+APP_KINDS = (Kind.ROLLOUT, Kind.SCALE, Kind.UNREADY, Kind.POLICY, Kind.RECREATE)
+CLUSTER_KINDS = (Kind.CONTROLLER, Kind.ROUTER, Kind.SWITCH, Kind.BLACKOUT)
+NODE_KINDS = tuple(kind for kind in Kind if kind not in APP_KINDS + CLUSTER_KINDS)
+
+
+@dataclass(frozen=True)
+class App:
+    """A workload and its Service."""
+
+    name: str
+    way: Way
+    policy: Policy
+    ip: IPv4Address
+    homes: tuple[str, ...]
+    """The nodes of its first Pods."""
+    is_daemon_set: bool = False
+    pre_stop_s: float = 0.0
+
+    def __str__(self):
+        words = ["app", self.name, self.way, self.policy, str(self.ip), *self.homes]
+        if self.is_daemon_set:
+            words.append("daemon-set")
+        if self.pre_stop_s:
+            words.append(f"pre-stop={self.pre_stop_s:g}")
+        return " ".join(words)
+
+
+@dataclass(frozen=True)
+class Step:
+    at: float
+    kind: Kind
+    target: str
+    """A node, an app or `ALL`. If a step that strikes a node names an app, it is aimed: it strikes
+    the node that then owns the app's address, or the last one with a route to it."""
+    seconds: float
+
+    def __str__(self):
+        return f"at {self.at:g} {self.kind} {self.target} for {self.seconds:g}"
+
+
+@dataclass(frozen=True)
+class Story:
+    settings: str
+    """A key of `settings.SETTINGS`."""
+    nodes: tuple[str, ...]
+    apps: tuple[App, ...]
+    days: tuple[tuple[Step, ...], ...]
+    unreachable: tuple[str, ...] = ()
+    """If there are any, layer-2 clients are on a second network, in which these have no card."""
+    cordon_flag: tuple[str, ...] = ()
+    """The nodes that have `--cordon-is-maintenance`, whatever the settings."""
+
+    @property
+    def steps(self):
+        return [step for day in self.days for step in day]
+
+    def __str__(self):
+        head = ["week", self.settings, *self.nodes]
+        if self.unreachable:
+            head.append("unreachable=" + ",".join(self.unreachable))
+        if self.cordon_flag:
+            head.append("cordon-flag=" + ",".join(self.cordon_flag))
+        days = (part for day in self.days for part in ("day", *day))
+        return "; ".join(map(str, (" ".join(head), *self.apps, *days)))
+
+
+def parse_story(text):
+    """Return the story whose text this is. Raises `ValueError` for a part that it cannot read."""
+    head, *parts = (part.split() for part in text.split(";"))
+    apps = []
+    days = []
+    for part in parts:
+        match part:
+            case ["app", name, way, policy, ip, *more]:
+                apps.append(_app(name, Way(way), Policy(policy), IPv4Address(ip), more))
+            case ["day"]:
+                days.append([])
+            case ["at", at, kind, target, "for", seconds] if days:
+                days[-1].append(Step(float(at), Kind(kind), target, float(seconds)))
+            case _:
+                raise ValueError(f"not a part of a week: {' '.join(part)!r}")
+    match head:
+        case ["week", settings, *more]:
+            nodes, options = _nodes_and_options(more, known=("unreachable", "cordon-flag"))
+            lists = {name: tuple(value.split(",")) for name, value in options.items()}
+            return Story(
+                settings,
+                nodes,
+                tuple(apps),
+                tuple(map(tuple, days)),
+                unreachable=lists.get("unreachable", ()),
+                cordon_flag=lists.get("cordon-flag", ()),
+            )
+    raise ValueError(f"not the beginning of a week: {' '.join(head)!r}")
+
+
+def _app(name, way, policy, ip, words):
+    homes, options = _nodes_and_options(words, known=("daemon-set", "pre-stop"))
+    pre_stop_s = float(options.get("pre-stop", 0))
+    return App(name, way, policy, ip, homes, "daemon-set" in options, pre_stop_s)
+
+
+def _nodes_and_options(words, *, known):
+    nodes = []
+    options = {}
+    for word in words:
+        name, _, value = word.partition("=")
+        if name in known:
+            options[name] = value
+        elif word.removeprefix("n").isdigit():
+            nodes.append(word)
+        else:
+            raise ValueError(f"neither a node nor an option: {word!r}")
+    return tuple(nodes), options

@@ -1,0 +1,64 @@
+"""All that surrounds the programs in a week."""
+
+from tests.support.weeks.clients import Segment
+from tests.support.weeks.connections import Connections
+from tests.support.weeks.kubernetes import Kubernetes
+from tests.support.weeks.layout import SETTINGS, controllers_of, installation
+from tests.support.weeks.machines import Machines
+from tests.support.weeks.router import Router
+from tests.support.weeks.story import Way
+
+from ferrolb.platform import clock
+
+
+class World:
+    def __init__(self, cluster, story):
+        cluster.change(*installation(story))
+        self.story = story
+        self.settings = SETTINGS[story.settings]
+        self.cluster = cluster
+        self.machines = Machines(cluster, story)
+        self.kubernetes = Kubernetes(cluster, self.machines, story.apps)
+        self.workloads = list(self.kubernetes.workloads.values())
+        self.router = Router(cluster, self.machines, has_bfd=self.settings.is_production)
+        self.segment = Segment(cluster, story)
+        self.connections = Connections(self)
+        self.day_began = clock.now()
+        self.steps_today = []
+        """Those that have begun."""
+        self.is_rested = True
+        """Whether all faults have ended, and the cluster has had the time to recover."""
+
+    def start(self):
+        for workload in self.workloads:
+            self.kubernetes.apply_services(workload)
+            if workload.app.way is Way.LAYER2:
+                self.segment.add(workload.app.ip)
+        self.kubernetes.reconcile()
+        self.cluster.start(*controllers_of(self.story))
+        for machine in self.machines.values():
+            machine.start_speaker()
+
+    def tick(self):
+        self.kubernetes.reconcile()
+        self.router.tick()
+        self.segment.read_frames()
+        for workload in self.workloads:
+            if clients := self.clients_of(workload):
+                clients.tick(serving=self.serving(workload))
+
+    def clients_of(self, workload):
+        """Return an app's clients on layer 2; None with BGP."""
+        return self.segment.clients.get(workload.app.ip)
+
+    def entrances(self, workload):
+        """Return the nodes to which the router or the ARP cache sends an app's packets."""
+        if clients := self.clients_of(workload):
+            return {clients.cached} - {None}
+        return self.router.next_hops(workload.app.ip)
+
+    def serving(self, workload):
+        """Return the nodes that would serve a client's request, if it was sent to them."""
+        unreachable = self.story.unreachable if workload.app.way is Way.LAYER2 else ()
+        nodes = (node for node in self.machines if node not in unreachable)
+        return {node for node in nodes if self.kubernetes.backends(workload, node)}

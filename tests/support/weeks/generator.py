@@ -46,6 +46,9 @@ NIGHT_REBOOT_S = 6
 NIGHT_PER_NODE_S = 18
 """About how long a patch night takes for each node."""
 
+APP_NAMES = "abc"
+"""The first is on layer 2, the second has BGP, and the third is either or absent."""
+
 RESTARTS = (Kind.UPDATE, Kind.CRASH)
 FAULTS = (*RESTARTS, Kind.API, Kind.CUT, Kind.CABLE, Kind.REBOOT, Kind.OFF)
 UNNOTICED = (*RESTARTS, Kind.API, Kind.API, Kind.CUT)
@@ -65,8 +68,11 @@ class _Author:
         self.settings = settings
         self.nodes = tuple(f"n{n + 1}" for n in range(random.choice((2, 3, 3, 3, 4))))
         has_unreachable = len(self.nodes) > 2 and self.chance(0.3)
-        self.unreachable = (random.choice(self.nodes),) if has_unreachable else ()
+        self.near_pool = SECOND_POOL if has_unreachable else NEAR_POOL
+        self.unreachable = ()
         self.near = self.app("a", Way.LAYER2)
+        if has_unreachable:
+            self.unreachable = (self.successor(self.near),)
         self.routed = self.app("b", Way.BGP)
         self.apps = (self.near, self.routed)
         if self.chance(0.5):
@@ -81,7 +87,7 @@ class _Author:
             self.restarts: 1,
             self.busy_day: 4,
             self.last_route: 1,
-            self.node_after_node: 1,
+            self.node_after_node: 2,
             self.patch_night: 1,
         }
         count = self.random.choice((1, 2, 2))
@@ -98,16 +104,23 @@ class _Author:
     def app(self, name, way):
         """Return an app whose address starts on a node that clients can reach."""
         random = self.random
-        near_pool = SECOND_POOL if self.unreachable else NEAR_POOL
-        pool = ROUTED_POOL if way is Way.BGP else near_pool
+        pool = ROUTED_POOL if way is Way.BGP else self.near_pool
         policy = random.choice((Policy.LOCAL, Policy.LOCAL, Policy.CLUSTER, Policy.PAIR))
         while True:
             replicas = random.choice((1, 2, 2, len(self.nodes), len(self.nodes)))
             homes = tuple(sorted(random.sample(self.nodes, replicas)))
-            ip = pool[random.randrange(10, 120, 3) + "abc".index(name)]
-            first = ranked(ip, self.nodes if policy is Policy.CLUSTER else homes)[0]
-            if way is Way.BGP or first not in self.unreachable:
-                return App(name, way, policy, ip, homes, self.chance(0.4), random.choice((0, 3)))
+            ip = pool[random.randrange(10, 120, len(APP_NAMES)) + APP_NAMES.index(name)]
+            app = App(name, way, policy, ip, homes, self.chance(0.4), random.choice((0, 3)))
+            if way is Way.BGP or self.candidates(app)[0] not in self.unreachable:
+                return app
+
+    def candidates(self, app):
+        return ranked(app.ip, self.nodes if app.policy is Policy.CLUSTER else app.homes)
+
+    def successor(self, app):
+        """Return the node that is next in line for an address, or else one that lacks a Pod."""
+        owner, *others = self.candidates(app)
+        return others[0] if others else self.random.choice([n for n in self.nodes if n != owner])
 
     def step(self, at, kind, target=None):
         return Step(at, kind, target or self.target(kind), self.random.choice(LENGTHS_S[kind]))
@@ -145,10 +158,11 @@ class _Author:
         return [*(Step(0, kind, node, 12) for node in others), fault]
 
     def node_after_node(self):
-        """Take the nodes with routes out of service in turn, while a fault strikes the first."""
+        """Take the nodes with routes out of service in turn, while the first has a long fault."""
         first, *others = self.random.sample(self.routed.homes, len(self.routed.homes))
         kind = self.random.choice(WITHDRAWALS)
-        fault = self.step(self.random.choice((1, 2, 4)), self.random.choice(UNNOTICED), first)
+        trouble = self.random.choice(UNNOTICED)
+        fault = Step(self.random.choice((1, 2, 4)), trouble, first, max(LENGTHS_S[trouble]))
         later = (Step(6 + 2 * turn, kind, node, 12) for turn, node in enumerate(others))
         return [Step(0, kind, first, 3), fault, *later]
 

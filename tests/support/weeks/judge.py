@@ -76,7 +76,7 @@ class Judge:
         before = self._lapses.get(workload, {})
         self._lapses[workload] = lapses = {}
         for breach in breaches:
-            lapses[breach.fault] = lapse = before.get(breach.fault) or _Lapse(now, now)
+            lapses[breach.key] = lapse = before.get(breach.key) or _Lapse(now, now)
             if not self._is_demanded(breach, serving) or self._is_excused(breach):
                 lapse.counts_from = now
             elif now > self._deadline(lapse):
@@ -102,8 +102,8 @@ class Judge:
         else:
             if not entrances & serving:
                 yield Breach(Fault.NO_ROUTE, workload, serving)
-            if entrances - serving:
-                yield Breach(Fault.BAD_ROUTE, workload, entrances - serving)
+            for node in sorted(entrances - serving):
+                yield Breach(Fault.BAD_ROUTE, workload, {node})
 
     def _is_demanded(self, breach, serving):
         """Return whether a load balancer could do better."""

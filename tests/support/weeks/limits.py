@@ -1,6 +1,5 @@
 """The limits that the manual states, each with the rule that recognizes it in any week."""
 
-from itertools import combinations
 from typing import NamedTuple
 
 from tests.support.limits import Limits
@@ -31,6 +30,11 @@ class Breach(NamedTuple):
     """Those that the fault is about; for a lacking route, those that would serve."""
     connection: Connection | None = None
 
+    @property
+    def key(self):
+        """What stays the same while it lasts. Each bad route is a breach of its own."""
+        return (self.fault, *self.nodes) if self.fault is Fault.BAD_ROUTE else self.fault
+
 
 def reasons_to_move(world, workload):
     """Return the steps of today that may move an app's traffic."""
@@ -56,9 +60,13 @@ def _is_short_fault(step):
     return step.kind in _LINK_LOSSES and step.seconds < SHORT_FAULT_S
 
 
-def _have_restarts_overlapped(world):
-    absences = (span for node in world.machines for span in _today(world, node, Trouble.NO_SPEAKER))
-    return any(a.began < b.ended and b.began < a.ended for a, b in combinations(absences, 2))
+def _has_stopped_drained(world, node):
+    """Return whether a node's speaker knew of a cordon or maintenance at each of its stops."""
+    stops = [span.began for span in _today(world, node, Trouble.NO_SPEAKER)]
+    marks = _today(world, node, Trouble.CORDONED, Trouble.MAINTENANCE)
+    may_be_blind = any(step.kind in (Kind.API, *_LINK_LOSSES) for step in world.steps_today)
+    is_marked = all(any(mark.began < stop < mark.ended for mark in marks) for stop in stops)
+    return is_marked and not may_be_blind
 
 
 # New requests
@@ -80,14 +88,12 @@ def no_failback_from_an_unreachable_node(breach, world):
     "They cannot see changes or write events and statuses until the API server returns.",
 )
 def speakers_without_the_api_server(breach, world):
-    if breach.fault is Fault.BAD_ROUTE:
-        return False
+    """No node that would serve can know that it is needed."""
     if breach.fault not in (*_CLIENTS, Fault.NO_ROUTE):
         return False
-    machines = (world.machines[node] for node in world.serving(breach.workload))
-    return all(machine.is_outdated for machine in machines if machine.is_working) and any(
-        machine.is_outdated for machine in world.machines.values()
-    )
+    serving = (world.machines[node] for node in world.serving(breach.workload))
+    working = [machine for machine in serving if machine.is_working]
+    return bool(working) and all(machine.is_outdated for machine in working)
 
 
 @LIMITS.stated(
@@ -108,7 +114,10 @@ def dead_node_without_bfd(breach, world):
 
 @LIMITS.stated("bgp.md", "the router keeps the routes for up to 120 s")
 def graceful_restart(breach, world):
-    return breach.fault is Fault.BAD_ROUTE and breach.nodes <= world.router.stale
+    """Not on a drained node: its speaker withdraws the routes when it stops."""
+    if breach.fault is not Fault.BAD_ROUTE or not breach.nodes <= world.router.stale:
+        return False
+    return not any(_has_stopped_drained(world, node) for node in breach.nodes)
 
 
 @LIMITS.stated("layer2.md", "Speakers keep announcing, stay ready, and take over from dead nodes.")
@@ -131,8 +140,7 @@ def restart_without_graceful_restart(breach, world):
     if breach.fault is Fault.NEEDLESS_MOVE:
         return all(world.machines[node].has(Trouble.NO_SPEAKER) for node in breach.nodes)
     has_restarted = any(_today(world, node, Trouble.NO_SPEAKER) for node in world.machines)
-    is_new = breach.connection is not None and breach.connection.opened_at > world.day_began
-    return has_restarted and (breach.fault is Fault.BUSY_CONNECTION or is_new)
+    return has_restarted and breach.fault is Fault.BUSY_CONNECTION
 
 
 @LIMITS.stated("bgp.md", "| the speaker crashes | stay, except with [BFD](bfd.md) |")
@@ -163,8 +171,28 @@ def move_without_kept_connections(breach, world):
 
 @LIMITS.stated("connections.md", "Connections during overlapping speaker restarts.")
 def overlapping_restarts(breach, world):
-    is_kept = breach.connection is not None and world.settings.is_production
-    return is_kept and _have_restarts_overlapped(world)
+    if breach.connection is None or not world.settings.is_production:
+        return False
+    absences = (span for node in world.machines for span in _today(world, node, Trouble.NO_SPEAKER))
+    going_on = [span for span in absences if span.ended > clock.now()]
+    return len(going_on) > 1
+
+
+@LIMITS.stated(
+    "connections.md",
+    "A starting speaker cannot learn about the connections on a node whose speaker is down.",
+)
+def start_beside_an_absent_carrier(breach, world):
+    """For the others, a speaker is also down while its node is unreachable."""
+    if breach.connection is None or not world.settings.is_production:
+        return False
+    carrier = breach.connection.node
+    return any(
+        restart.overlaps(absence)
+        for absence in _today(world, carrier, Trouble.NO_SPEAKER, *SILENT)
+        for node in world.machines.keys() - {carrier}
+        for restart in _today(world, node, Trouble.NO_SPEAKER)
+    )
 
 
 @LIMITS.stated(
@@ -184,7 +212,7 @@ def silence_of_a_cordoned_carrier(breach, world):
         return False
     node = breach.connection.node
     return any(
-        silence.began < cordon.ended and cordon.began < silence.ended
+        silence.overlaps(cordon)
         for silence in _today(world, node, *SILENT)
         for cordon in _today(world, node, Trouble.CORDONED)
     )

@@ -43,6 +43,9 @@ class Span:
     began: float
     ended: float = inf
 
+    def overlaps(self, other):
+        return self.began < other.ended and other.began < self.ended
+
 
 class Machine:
     def __init__(self, cluster, name, cards):

@@ -101,6 +101,7 @@ class _Week:
             ticks = group.create_task(self._tick())
             await asyncio.sleep(WARM_UP_S + TICK_S / 2)  # no step shares its moment with a tick
             await self._end_day()
+            self._judge.tick()
             for day in self._story.days:
                 await self._play_day(steps, day)
             for task in (ticks, *cluster.tasks.values()):
@@ -140,6 +141,7 @@ class _Week:
             if not self._judge.remains():
                 break
             await asyncio.sleep(1)
+            self._judge.wake_idle_clients()  # or the next day would be blamed for a late move
         self._judge.judge_recovery()
 
     def _say(self, text):

@@ -1,0 +1,82 @@
+"""Faults to plant in the product, to see that the judge finds them."""
+
+import asyncio
+from collections.abc import Callable
+from functools import partial
+from typing import NamedTuple
+
+from tests.support.weeks.outcome import Fault
+
+from ferrolb.decisions.announce import Advertise, entrance
+from ferrolb.decisions.failover import Ownership
+from ferrolb.protocols.arp_ndp import Announcer
+from ferrolb.speaker.members.metadata import GossipMetadata
+
+
+class Planted(NamedTuple):
+    plant: Callable
+    """Takes pytest's `monkeypatch`."""
+    story: str
+    fault: Fault
+
+
+def _force_argument(monkeypatch, cls, **forced):
+    real = cls.__init__
+    monkeypatch.setattr(cls, "__init__", lambda *args, **words: real(*args, **words | forced))
+
+
+def _slow_failover(monkeypatch):
+    _force_argument(monkeypatch, Ownership, failover_s=5.0)
+    _force_argument(monkeypatch, GossipMetadata, failover_s=5.0)
+
+
+def _no_restart_grace(monkeypatch):
+    _force_argument(monkeypatch, Ownership, grace_s=0.0)
+
+
+def _late_withdrawal(monkeypatch):
+    real = Announcer.announce
+
+    def announce(announcer, key, holdings, *, now):
+        if holdings or not announcer.addresses:
+            return real(announcer, key, holdings, now=now)
+        later = now + 3.0
+        asyncio.get_running_loop().call_at(later, partial(real, announcer, key, {}, now=later))
+        return False
+
+    monkeypatch.setattr(Announcer, "announce", announce)
+
+
+def _lasting_withdrawal(monkeypatch):
+    real = entrance.decide_routes
+    advertised = set()
+    withdrawals = {}
+
+    def decide_routes(*args, node, **words):
+        decision = real(*args, node=node, **words)
+        if isinstance(decision, Advertise):
+            advertised.add(node)
+        elif node in advertised:
+            withdrawals[node] = decision
+        return withdrawals.get(node, decision)
+
+    monkeypatch.setattr(entrance, "decide_routes", decide_routes)
+
+
+_ON_LAYER2 = "week metal n1 n2 n3; app a l2 Cluster 10.0.0.10 n1 n2 n3; day; "
+_WITH_BGP = "week virtual n1 n2; app b bgp Cluster 10.7.0.10 n1 n2; day; "
+
+PLANTED = {
+    "a failover of 5 s instead of 0.3": Planted(
+        _slow_failover, _ON_LAYER2 + "at 0 cut a for 8", Fault.CACHED_CLIENT
+    ),
+    "a restart that moves the address": Planted(
+        _no_restart_grace, _ON_LAYER2 + "at 0 update a for 2", Fault.NEEDLESS_MOVE
+    ),
+    "two nodes that answer for 3 s": Planted(
+        _late_withdrawal, _ON_LAYER2 + "at 0 maintenance a for 6", Fault.TWO_ANSWERS
+    ),
+    "a route that stays withdrawn": Planted(
+        _lasting_withdrawal, _WITH_BGP + "at 0 maintenance n1 for 3", Fault.MISSING_ROUTE
+    ),
+}

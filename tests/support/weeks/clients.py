@@ -3,9 +3,9 @@
 from collections import defaultdict
 from itertools import count
 
-from tests.fakes.memory_hosts import ARP, GATEWAY, read_arp
+from tests.fakes.memory_hosts import ARP, read_arp
 from tests.support.frames import CLIENT, question_of_client
-from tests.support.weeks.layout import SECOND_NETWORK, clients_segment
+from tests.support.weeks.layout import NODES_NETWORK, SECOND_NETWORK, clients_segment
 
 from ferrolb.platform import clock
 
@@ -65,8 +65,8 @@ class Segment:
         self.replies = defaultdict(set)
         self._network = cluster.network
         self._name = clients_segment(story)
-        subnet = SECOND_NETWORK.network_address if story.unreachable else GATEWAY - 0xFFFE
-        self._addresses = (subnet + offset for offset in count(_FIRST_CLIENT))
+        subnet = SECOND_NETWORK if story.unreachable else NODES_NETWORK
+        self._addresses = (subnet[offset] for offset in count(_FIRST_CLIENT))
         self._cards = {}
         self._heard = set()
         for node in story.nodes:

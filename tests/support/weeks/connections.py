@@ -5,7 +5,8 @@ resets it, unless the rules that the node's speaker has written pass the packet 
 
 No kernel runs here. So a week shows whether the speakers write the right rules in time, but not
 whether nftables follows them. Nor does it show the expiry of rules, reverse path filters, TTLs,
-reused ports or clients that give up.
+reused ports or clients that give up. A connection is replaced only when it breaks, so few of them
+begin on a node that has only just got the address.
 """
 
 from collections import Counter

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from tests.support.weeks.connections import Fate
 from tests.support.weeks.layout import ranked
-from tests.support.weeks.limits import LIMITS, Breach, has_reason_to_move
+from tests.support.weeks.limits import LIMITS, Breach, reasons_to_move
 from tests.support.weeks.machines import Trouble
 from tests.support.weeks.outcome import Fault
 
@@ -146,7 +146,7 @@ class Judge:
         left = self._holders.get(workload, set()) - holders
         self._holders[workload] = holders
         self._outcome.harm.moves += len(left)
-        if left and not has_reason_to_move(self._world, workload):
+        if left and not reasons_to_move(self._world, workload):
             self._judge(Breach(Fault.NEEDLESS_MOVE, workload, left), "away from that node")
 
     def _judge_connections(self, workload, *, is_idle, breaks_by):

@@ -102,8 +102,8 @@ class Kubernetes:
         return next((entry["ip"] for entry in ingress), None)
 
     def nodes_in_status(self, workload):
-        objects_ = self._cluster.server.objects["servicel2statuses"].values()
-        statuses = (one.get("status", {}) for one in objects_)
+        stored = self._cluster.server.objects["servicel2statuses"].values()
+        statuses = (one.get("status", {}) for one in stored)
         return [one["node"] for one in statuses if one.get("serviceName") == workload.app.name]
 
     # What users do
@@ -162,9 +162,6 @@ class Kubernetes:
         workload.pods.append(pod)
         self.reconcile()
         return pod
-
-    def can_schedule(self):
-        return bool(self._nodes_for_pod(None))
 
     async def delete_pod(self, workload, pod):
         await self.reachable()

@@ -11,6 +11,7 @@ NODES_SEGMENT = "eth0"
 """Has the gossip, the API server and the BGP router."""
 SECOND_SEGMENT = "eth1"
 
+NODES_NETWORK = ip_network("10.0.0.0/16")
 NEAR_POOL = ip_network("10.0.0.0/25")
 """For layer 2, in the nodes' subnet."""
 SECOND_NETWORK = ip_network("10.1.0.0/16")

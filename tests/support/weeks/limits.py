@@ -48,10 +48,6 @@ def reasons_to_move(world, workload):
     ]
 
 
-def has_reason_to_move(world, workload):
-    return bool(reasons_to_move(world, workload))
-
-
 def _today(world, node, *troubles):
     return world.machines[node].spans(*troubles, since=world.day_began)
 
@@ -94,6 +90,23 @@ def speakers_without_the_api_server(breach, world):
     serving = (world.machines[node] for node in world.serving(breach.workload))
     working = [machine for machine in serving if machine.is_working]
     return bool(working) and all(machine.is_outdated for machine in working)
+
+
+@LIMITS.stated(
+    "protocols/failover.md",
+    "The speaker has exited, and the Node is `NotReady`, is cordoned, or has a stopped kubelet.",
+)
+def no_grace_for_a_node_that_shuts_down(breach, world):
+    """Without the grace nobody stands in, even if no other node can take the address."""
+    serving = world.serving(breach.workload)
+    if breach.fault is not Fault.NEW_CLIENT or any(world.machines[n].is_working for n in serving):
+        return False
+    owner = world.clients_of(breach.workload).owner
+    return any(
+        absence.overlaps(sign)
+        for absence in world.machines[owner].spans(Trouble.NO_SPEAKER, since=clock.now())
+        for sign in _today(world, owner, Trouble.CORDONED, Trouble.NO_KUBELET, Trouble.BOOTING)
+    )
 
 
 @LIMITS.stated(

@@ -4,6 +4,7 @@ import asyncio
 from contextlib import ExitStack, asynccontextmanager
 
 from tests.programs import objects
+from tests.support.weeks.kubernetes import POLL_S
 from tests.support.weeks.layout import controllers_of
 from tests.support.weeks.machines import START_S, Trouble
 from tests.support.weeks.story import ALL, APP_KINDS, CLUSTER_KINDS, Kind, Policy
@@ -63,7 +64,7 @@ class Steps:
                 await self._kubernetes.reachable(machine.name)
                 self._kubernetes.replace_speaker_pod(machine.name)
                 await asyncio.sleep(seconds)
-                await self._start_speaker(machine)
+                await _start_speaker(machine)
 
     async def crash(self, machine, seconds):
         """Kill a speaker, which the kubelet starts again."""
@@ -71,15 +72,11 @@ class Steps:
             with machine.suffering(Trouble.NO_SPEAKER):
                 noticed = self._world.router.notice_crash(machine.name)
                 await asyncio.gather(machine.kill_speaker(), noticed, asyncio.sleep(seconds))
-                await self._start_speaker(machine)
+                await _start_speaker(machine)
 
     async def api(self, machine, seconds):
         """Let the API server refuse a speaker; with `ALL`, stop it."""
         await _suffer(machine, Trouble.NO_API, seconds)
-
-    async def _start_speaker(self, machine):
-        machine.start_speaker()
-        await _until_working(machine)
 
     # Links and power
 
@@ -252,9 +249,14 @@ async def _suffer(machine, trouble, seconds):
         await asyncio.sleep(seconds)
 
 
+async def _start_speaker(machine):
+    machine.start_speaker()
+    await _until_working(machine)
+
+
 async def _until_working(machine):
     while not machine.is_working:  # noqa: ASYNC110 - the time moves with the API server's outages
-        await asyncio.sleep(0.1)
+        await asyncio.sleep(POLL_S)
 
 
 def _lasting_pods(workload):

@@ -1,6 +1,6 @@
 """What happens in a week, and its text form: one line, whose parts end at semicolons.
 
-    week metal n1 n2 n3 unreachable=n3; app a l2 Local 203.0.113.7 n1 n3 daemon-set pre-stop=3;
+    week metal n1 n2 n3 unreachable=n3; app a l2 Local 10.1.0.7 n1 n3 daemon-set pre-stop=3;
     day; at 0 cut a for 2; day; at 0 patch all for 6; at 4 api n2 for 20
 
 A step's time counts from the start of its day. A day ends with a rest, once all its steps are over.
@@ -94,7 +94,7 @@ class Step:
 @dataclass(frozen=True)
 class Story:
     settings: str
-    """A key of `settings.SETTINGS`."""
+    """A key of `layout.SETTINGS`."""
     nodes: tuple[str, ...]
     apps: tuple[App, ...]
     days: tuple[tuple[Step, ...], ...]

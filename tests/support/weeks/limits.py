@@ -156,6 +156,25 @@ def restart_without_graceful_restart(breach, world):
     return has_restarted and breach.fault is Fault.BUSY_CONNECTION
 
 
+@LIMITS.stated(
+    "protocols/failover.md",
+    "After all speakers have restarted, none knows the MAC address of an owner whose speaker is "
+    "still missing.",
+)
+def no_stand_in_after_all_have_restarted(breach, world):
+    """The address moves for a new client, and takes the connections that are not kept."""
+    is_lost = breach.connection is not None and not world.settings.is_production
+    is_move = breach.fault is Fault.NEEDLESS_MOVE or is_lost
+    if not is_move or breach.workload.app.way is not Way.LAYER2:
+        return False
+    [owner] = breach.nodes
+    restarts = [_today(world, node, Trouble.NO_SPEAKER) for node in world.machines]
+    return any(
+        all(any(map(absence.overlaps, of_node)) for of_node in restarts)
+        for absence in _today(world, owner, Trouble.NO_SPEAKER)
+    )
+
+
 @LIMITS.stated("bgp.md", "| the speaker crashes | stay, except with [BFD](bfd.md) |")
 def crash_with_bfd(breach, world):
     is_withdrawal = breach.fault is Fault.NEEDLESS_MOVE and breach.workload.app.way is Way.BGP

@@ -148,7 +148,7 @@ def test_a_long_partition_of_the_gossip_moves_nothing(network):
 
 
 def test_isolated_ports_hide_the_veto_until_the_gossip_heals():
-    world, ip, (owner, *_) = started(network=Network.ISOLATED)
+    world, ip, (owner, *_) = started(network=Network.ISOLATED, is_local=False)
     world.strike(owner, "no_gossip", 30)
     world.run(29)
     assert len(world.announcers(ip)) == 2

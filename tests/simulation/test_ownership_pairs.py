@@ -3,10 +3,13 @@
 from itertools import product
 
 import pytest
-from tests.support.ownership_pairs import EVENTS, ROLES, Case, case_of, faults_of
-from tests.support.ownership_world import ANNOTATIONS, Network, Setup
+from tests.support.ownership.nodes import SETTINGS
+from tests.support.ownership.planted import FAULTS
+from tests.support.ownership_pairs import EVENTS, ROLES, Case, case_at, case_of, faults_of
+from tests.support.ownership_world import ANNOTATIONS, Network, Setup, World
 from tests.support.repetitions import variants
 
+from ferrolb.decisions.election import Rules
 from ferrolb.decisions.failover import owner_macs, speakers, takeovers, watch
 from ferrolb.protocols.arp_ndp import ArpBudget
 from ferrolb.protocols.records import Replica
@@ -15,10 +18,11 @@ from ferrolb.protocols.records import Replica
 @pytest.mark.rule("L1", "L2")
 @pytest.mark.parametrize(("first", "second"), [*product(EVENTS, EVENTS)])
 def test_a_pair_of_events(first, second):
-    """Roles, sizes, annotations and networks take turns; the long profile tries all roles."""
-    turn = sum(map([*EVENTS].index, (first, second))) % len(ROLES)
+    """Roles, settings, sizes and networks take turns; the long profile tries all roles."""
+    number = sum(map([*EVENTS].index, (first, second)))
+    turn, settings = number % len(ROLES), [*SETTINGS][number % len(SETTINGS)]
     for roles in variants(ROLES[turn], long=ROLES[:turn] + ROLES[turn + 1 :]):
-        case = case_of(first, second, roles, seed=0)
+        case = case_of(first, second, roles, seed=0, settings=settings)
         assert faults_of(case) == [], case
 
 
@@ -27,6 +31,12 @@ def test_one_event_on_the_owner(event, network):
     for annotation in list(ANNOTATIONS)[[*Network].index(network) :: len(Network)]:
         case = Case(Setup(annotation=annotation, network=network), ((0.0, event, 0),))
         assert faults_of(case) == [], case
+
+
+@pytest.mark.parametrize("rule", Rules)
+def test_a_rule_is_in_force_in_a_generated_pair(rule):
+    worlds = (World(case_at(seed).setup).start() for seed in range(10))
+    assert any(rule in world.rules_in_force for world in worlds)
 
 
 RARE = {
@@ -112,3 +122,17 @@ def test_an_old_fault_is_detected(monkeypatch, fault, event, invariant):
     setups = (*setups, *(Setup(nodes=2, network=n, seed=s) for n in Network for s in range(8)))
     cases = (Case(setup, ((0.0, event, role),)) for setup in setups for role in (0, 1))
     assert any(found.startswith(invariant) for case in cases for found in faults_of(case))
+
+
+@pytest.mark.parametrize(
+    ("planted", "event", "invariant"),
+    [
+        ("a failover takes 5 s", "reboot", "an answer"),
+        ("a restart moves the address", "restart", "no move without a reason"),
+        ("two nodes answer for 3 s", "maintenance", "one MAC address"),
+    ],
+)
+def test_the_judge_finds_a_planted_fault(planted, event, invariant):
+    with FAULTS[planted]:
+        faults = faults_of(Case(Setup(), ((0.0, event, 0),)))
+    assert any(found.startswith(invariant) for found in faults)

@@ -12,8 +12,6 @@ from tests.fakes.virtual_time import run_virtual
 from tests.support.cluster import advertisement, pool
 from tests.support.fast_cluster import crash, fast_cluster
 from tests.support.memory_cluster import OWN
-from tests.support.ownership.generator import night_at
-from tests.support.ownership.judge import Trial
 from tests.support.planned_work import (
     Kernels,
     cordon,
@@ -208,11 +206,3 @@ def test_status_knows_that_routes_outlast_a_graceful_restart(
     text = "\n".join(render_text(run_virtual(story()), is_wide=True))
     assert f"{silent} not announced" in text
     assert ("is being replaced" in text) is not bool(silent)
-
-
-@pytest.mark.parametrize("seed", range(8))
-def test_generated_drains_reboots_and_scaling_keep_one_node_answering(seed):
-    """`make soak ARGS="--program nights"` tries further seeds, also with faults."""
-    trial = Trial(story := night_at(seed))
-    assert trial.faults == {}, f'make soak STORY="{story}"'
-    assert trial.harm.twice == 0, f'make soak STORY="{story}"'

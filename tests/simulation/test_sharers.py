@@ -1,6 +1,5 @@
 """Services share an address, and their Pods come and go on different nodes."""
 
-from dataclasses import replace
 from random import Random
 
 import pytest
@@ -9,7 +8,6 @@ from tests.support.builders import make_service
 from tests.support.ownership_world import Setup, World, time_to_move
 from tests.support.repetitions import amount
 
-from ferrolb.decisions.announce import Sharers
 from ferrolb.decisions.election import elect
 
 
@@ -18,13 +16,9 @@ class SharingWorld(World):
         self.homes = {}
         super().__init__(setup)
 
-    def on_api_changed(self):
-        super().on_api_changed()
+    def endpoints_by_service(self, _):
         homes = dict(self.homes)
-        sharers = Sharers(lambda key: ends(*homes.get(key, ())))
-        for service in self.services:
-            sharers.on_service(service.key, service)
-        self.api = replace(self.api, sharers=sharers)
+        return lambda key: ends(*homes.get(key, ()))
 
     def suitable(self):
         """Return the living nodes that suit all Services that have any, or else the oldest."""

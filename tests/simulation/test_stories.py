@@ -1,35 +1,39 @@
-"""The stored stories cost clients no more than their files say.
+"""The stored stories keep the manual's promises, and cost clients no more than their files say.
 
 - `promised.txt` has the manual's promises, and `found.txt` regression cases. No story may exceed
-  its limits.
-- `generated.txt` has the first 200 seeds. The test fails if a story fails in a new way, total
-  outages or moves increase, or the generator gives other stories.
-- `exceptions.txt` has the known limits. The test fails if a figure changes.
+  its figures.
+- `generated.txt` has the first 200 seeds. The test fails if total outages or moves increase, or
+  the generator gives other stories.
+- `exceptions.txt` has the manual's limits. The test fails if a figure changes.
 
 `make soak ARGS=--record` saves each story's outages and moves in the last two files, and prints the
 totals. If a total rises, the commit message must say why and give the old and new values.
 """
 
 from functools import cache
-from pathlib import Path
 
 import pytest
+from tests.support import ownership_pairs, vip_pairs
 from tests.support.ownership.events import FILTERS
 from tests.support.ownership.generator import KINDS, story_at
 from tests.support.ownership.judge import Trial
+from tests.support.ownership.limits import LIMITS
 from tests.support.ownership.planted import FAULTS
 from tests.support.ownership.run import Harm, total
 from tests.support.ownership.shrinker import shrink
-from tests.support.ownership.stored import SEEDS, outcome, read
+from tests.support.ownership.stored import SEEDS, read
 from tests.support.ownership.story import parse_story
 
-MANUAL = Path(__file__).parents[2] / "docs" / "protocols" / "failover.md"
+from ferrolb.decisions.election import Rules
+
+ALL_LIMITS = [*LIMITS, *ownership_pairs.LIMITS, *vip_pairs.OUTAGES]
+ALL_LIMITS += (*vip_pairs.DOUBLES, *vip_pairs.MOVES)
 
 
 @cache
 def played(story):
     trial = Trial(story)
-    return trial.harm, trial.faults
+    return trial.harm, trial.faults, trial.run.rules_in_force
 
 
 @pytest.mark.parametrize("stored", read("promised") + read("found"), ids=lambda each: each.title)
@@ -38,9 +42,9 @@ def test_a_story_keeps_its_limits(stored):
 
 
 @pytest.mark.parametrize("stored", read("generated"))
-def test_a_generated_story_has_no_new_fault(stored):
-    _, faults = played(stored.story)
-    assert faults.keys() <= stored.faults, f'make soak STORY="{stored.story}"'
+def test_a_generated_story_has_no_fault(stored):
+    _, faults, _ = played(stored.story)
+    assert faults == {}, f'make soak STORY="{stored.story}"'
 
 
 @pytest.mark.parametrize("figure", Harm._fields)
@@ -50,11 +54,9 @@ def test_the_harm_of_the_generated_stories_does_not_rise(figure):
     assert getattr(now, figure) <= getattr(before, figure), "see `make soak ARGS=--record`"
 
 
-@pytest.mark.parametrize("stored", read("exceptions"), ids=lambda each: each.title)
-def test_an_exception_fails_as_listed_and_is_in_the_manual(stored):
-    assert stored.faults
-    assert outcome(Trial(stored.story)) == stored.figures
-    assert f"| {stored.title} |" in MANUAL.read_text()
+@pytest.mark.parametrize("rule", Rules)
+def test_a_rule_is_in_force_in_a_generated_story(rule):
+    assert any(rule in played(each.story)[2] for each in read("generated"))
 
 
 def test_the_generated_stories_are_those_of_todays_generator():
@@ -67,17 +69,48 @@ def test_the_generated_stories_have_every_kind_of_event():
     assert kinds >= {*KINDS, *FILTERS} - {"filter"}
 
 
+@pytest.mark.parametrize("limit", ALL_LIMITS, ids=lambda each: each.name)
+def test_the_manual_states_a_limit(limit):
+    assert limit.is_stated, f"docs/{limit.page} lacks: {limit.sentence}"
+
+
+@pytest.mark.parametrize("stored", read("exceptions"), ids=lambda each: each.title)
+def test_an_example_meets_its_limit_and_recovers(stored):
+    trial = Trial(stored.story)
+    assert stored.title in trial.excuses
+    assert trial.faults == {}
+    assert str(trial.harm) == stored.figures
+
+
+def test_each_limit_has_an_example():
+    assert {each.title for each in read("exceptions")} == {limit.name for limit in LIMITS}
+
+
+@pytest.mark.parametrize(
+    ("planted", "event", "fault"),
+    [
+        ("a failover takes 5 s", "off n6", "unserved"),
+        ("a restart moves the address", "restart n6 for 3", "needless move"),
+        ("two nodes answer for 3 s", "maintenance n6", "answered twice"),
+    ],
+)
+def test_the_judge_finds_a_planted_fault(planted, event, fault):
+    story = parse_story(f"n6 n5 n8; service a 10.20.128.131; at 0 {event}")
+    assert Trial(story).faults == {}
+    with FAULTS[planted]:
+        assert fault in Trial(story).faults
+
+
+def test_a_limit_does_not_excuse_harm_that_outlasts_its_cause():
+    story = parse_story("n6 n5 network=ISOLATED; service a 10.20.128.131; at 0 no-gossip n6")
+    assert Trial(story).faults == {}
+    with FAULTS["a former owner goes on answering"]:
+        assert Trial(story).faults["answered twice"].startswith("after the repair")
+
+
 def test_a_speaker_that_never_starts_is_no_excuse():
     with FAULTS["a speaker never starts"]:
-        assert "unserved" in Trial(parse_story("n6 n5; service a 10.20.128.131")).faults
-
-
-@pytest.mark.parametrize("fault", ["no-forwarding", "no-rules"])
-def test_the_plain_rule_has_the_forwarding_check_too(fault):
-    story = parse_story(f"n6 n5 n8 is_local=False; service a 10.20.128.131; at 0 {fault} n6")
-    plain = Trial(story).plain
-    assert all(each.machine.is_plain for each in plain.run.processes)
-    assert 0 < plain.harm.cached < 10
+        assert "unanswered" in Trial(parse_story("n6 n5; service a 10.20.128.131")).faults
 
 
 def test_a_story_survives_being_written_down():
@@ -91,5 +124,5 @@ def test_a_failure_is_shrunk_to_what_it_needs():
         " at 0 maintenance n5 for 1; at 2 crash n3 for 12; at 3 no-endpoint n3"
     )
     with FAULTS["an absent owner keeps the address without an endpoint"]:
-        short = shrink(story, "worse")
+        short = shrink(story, "unserved")
     assert str(short) == "n3 n5; service a fd00::107; at 0 crash n3 for 12; at 1 no-endpoint n3"

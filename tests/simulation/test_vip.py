@@ -4,10 +4,12 @@ from itertools import combinations, combinations_with_replacement, permutations
 from math import inf
 
 import pytest
+from tests.support.ownership.planted import VIP_FAULTS
 from tests.support.ownership_pairs import ROLES, Case, case_of
 from tests.support.ownership_world import GATEWAY_MAC, Network, Setup, time_to_move
 from tests.support.repetitions import variants
-from tests.support.vip_world import LIFETIME_S, VIP, VIP_EVENTS, VipWorld, faults_of
+from tests.support.vip_pairs import VIP_EVENTS, case_at, faults_of
+from tests.support.vip_world import LIFETIME_S, VIP, VipWorld
 
 
 def started(*, is_routed=False, **setup):
@@ -29,6 +31,26 @@ def test_a_pair_of_events(first, second):
     for seed in variants(0, long=range(1, 12)):
         case = case_of(first, second, ROLES[(turn + seed) % 3], seed=seed)
         assert faults_of(case) == [], case
+
+
+@pytest.mark.parametrize("seed", range(30))
+def test_a_generated_pair_with_any_settings(seed):
+    assert faults_of(case := case_at(seed)) == [], case
+
+
+@pytest.mark.parametrize(
+    ("planted", "event", "promise"),
+    [
+        ("a failover takes 5 s", "reboot", "in time"),
+        ("a restart moves the address", "restart", "it stays"),
+        ("both nodes have the address", "endpoint goes", "never both"),
+    ],
+)
+def test_the_judge_finds_a_planted_fault(planted, event, promise):
+    case = Case(Setup(), ((0.0, event, 0),))
+    assert faults_of(case) == []
+    with VIP_FAULTS[planted]:
+        assert any(found.startswith(promise) for found in faults_of(case))
 
 
 def test_a_node_that_was_paused_while_all_servers_became_slow_does_not_seem_better():

@@ -2,11 +2,13 @@
 
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count, product
 from random import Random
 from typing import NamedTuple
 
+from tests.support.limits import Limits
+from tests.support.ownership.nodes import SETTINGS
 from tests.support.ownership_world import ANNOTATIONS, GATEWAY, Network, Setup, World
 
 from ferrolb.decisions.election import elect
@@ -17,10 +19,10 @@ OFFSETS_S = (0.0, 0.1, 0.29, 0.36, 0.9, 1.6, 2.9, 4.1)
 ASK_S = 0.23
 """Between two new clients of an address. Each repeats its request every second."""
 
-ANSWER_S = 2.0
-"""A new client gets the MAC address of a working node within this time."""
+ANSWER_S = 1.7
+"""A new client gets the MAC address of a working node within the failover time and this margin."""
 
-LATE_ANSWER_S = 5.0
+LATE_ANSWER_S = 4.7
 """The same after two events, which may also strike the only stand-in or the successor."""
 
 RETURN_S = 0.25
@@ -68,6 +70,15 @@ EVENTS = {
     "cable, then a port that blocks": Event(_unplug, 4.0, moves=True),
 }
 
+PARTING = {
+    "gossip fails",
+    "pause",
+    "short silence",
+    "long silence",
+    "cable, then a port that blocks",
+}
+"""The events during which a speaker gets no ownership records."""
+
 ROLES = ((0, 0), (0, 1), (1, 0), (1, 2))
 """The nodes of the two events: 0 has the first address, the others follow in its election."""
 
@@ -79,7 +90,7 @@ class Case:
     """Each with its offset and its role."""
 
 
-def case_of(first, second, roles, *, seed):
+def case_of(first, second, roles, *, seed, settings="metal"):
     """Return a pair of events in a random cluster. Roles and seeds go through the offsets."""
     random = Random(f"{first} {second} {roles} {seed}")
     setup = Setup(
@@ -87,17 +98,21 @@ def case_of(first, second, roles, *, seed):
         annotation=random.choice([*ANNOTATIONS]),
         network=random.choice([*Network]),
         seed=random.randrange(10**6),
+        is_local=random.random() < 0.7,
     )
+    setup = replace(setup, **SETTINGS[settings])
     turn = Random(f"{first} {second}").randrange(len(OFFSETS_S)) + 2 * ROLES.index(roles) + seed
     return Case(
         setup, ((0.0, first, roles[0]), (OFFSETS_S[turn % len(OFFSETS_S)], second, roles[1]))
     )
 
 
-def case_at(seed):
-    """Return the case of a number; consecutive numbers go through all pairs."""
-    pairs = [*product(EVENTS, EVENTS, ROLES)]
-    return case_of(*pairs[seed % len(pairs)], seed=seed // len(pairs))
+def case_at(seed, events=EVENTS):
+    """Return the case of a number; consecutive numbers go through all pairs, in a mixed order."""
+    pairs = [*product(events, events, ROLES)]
+    Random(0).shuffle(pairs)
+    settings = Random(seed).choice([*SETTINGS])
+    return case_of(*pairs[seed % len(pairs)], seed=seed // len(pairs), settings=settings)
 
 
 class Clients:
@@ -165,12 +180,14 @@ def faults_of(case, *, report=None):
     if report:
         report(f"{case.setup}\nat {began:.3f}: {events}\n{before}", *world.moves, sep="\n")
     faults = [*_faults_at_rest(world), *_moves_without_reason(world, before, struck)]
-    if clients.longest_wait_s > (ANSWER_S if len(events) == 1 else LATE_ANSWER_S):
+    margin_s = ANSWER_S if len(events) == 1 else LATE_ANSWER_S
+    if clients.longest_wait_s > case.setup.failover_s + margin_s:
         faults.append(f"an answer: a new client waited {clients.longest_wait_s} s")
+    partitions = [(began + s, began + s + EVENTS[n].seconds) for s, n, _ in events if n in PARTING]
     faults += (
         f"one MAC address: {sorted(names)} answered for {ip} at {at:.3f}"
         for at, ip, names in clients.double_answers
-        if not _may_answer_twice(world, at, ip, names, events=events, struck=struck, began=began)
+        if not LIMITS.excuse(DoubleAnswer(at, ip, world.moves, partitions, bool(struck)))
     )
     faults += (
         f"the budget: {node.name} sent {node.most_arp} ARP frames in a second"
@@ -184,14 +201,33 @@ def _is_whole(world):
     return all(len(process.members) == len(world.nodes) for process in world.processes)
 
 
-def _may_answer_twice(world, at, ip, names, *, events, struck, began):
-    """A former owner answers until the record reaches it: the gossip must work for that."""
-    if any(moved == ip and abs(at - when) < 0.005 for when, moved, _, _ in world.moves):
-        return True
-    parting = ("gossip fails", "pause", "short silence", "long silence")
-    parting += ("cable, then a port that blocks",)
-    spans = [(began + s, began + s + EVENTS[n].seconds) for s, n, _ in events if n in parting]
-    return bool(struck) and any(start < at < end + RETURN_S for start, end in spans)
+class DoubleAnswer(NamedTuple):
+    at: float
+    ip: object
+    moves: list
+    partitions: list
+    """When each of the `PARTING` events begins and ends."""
+    has_reason_to_move: bool
+
+
+LIMITS = Limits()
+
+
+@LIMITS.stated(
+    "protocols/failover.md", "the owner keeps answering until the successor has announced"
+)
+def the_announcement_is_on_its_way(answer):
+    return any(ip == answer.ip and abs(answer.at - at) < 0.005 for at, ip, _, _ in answer.moves)
+
+
+@LIMITS.stated("layer2.md", "In a network partition, one node on each side announces the address.")
+def a_partition_hides_the_move(answer):
+    is_parted = any(start < answer.at < end + RETURN_S for start, end in answer.partitions)
+    return is_parted and answer.has_reason_to_move
+
+
+def _fails_back(setup):
+    return setup.annotation == "failback=2s" or (setup.annotation == "none" and not setup.is_local)
 
 
 def _faults_at_rest(world):
@@ -201,8 +237,7 @@ def _faults_at_rest(world):
             yield f"at rest: {world.announcers(ip)} announce {ip}, which goes to {world.cache[ip]}"
         if len({process.machine.records.get(ip) for process in world.processes}) > 1:
             yield f"at rest: the records of {ip} differ"
-        is_hashed = annotation in {"none", "failback=2s"}
-        if is_hashed and world.cache[ip] != elect(ip, world.nodes, scores={})[0]:
+        if _fails_back(world.setup) and world.cache[ip] != elect(ip, world.nodes, scores={})[0]:
             yield f"at rest: {ip} has not returned"
     loads = Counter(dict.fromkeys(world.nodes, 0))
     loads.update(world.cache.values())
@@ -218,9 +253,7 @@ def _moves_without_reason(world, before, struck):
             displaced.add(ip)
         elif annotation in {"address-count", "spread, failback=immediate"} and struck:
             pass  # any sibling may be the one that parts
-        elif ip not in displaced or (
-            annotation in {"failback=never", "spread"} and new not in struck
-        ):
+        elif ip not in displaced or not (_fails_back(world.setup) or new in struck):
             yield f"no move without a reason: {ip} went from {old} to {new} at {at:.3f}"
 
 

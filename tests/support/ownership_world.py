@@ -10,7 +10,7 @@ from ipaddress import ip_address, ip_network
 from math import inf
 from unittest.mock import patch
 
-from tests.support.announcing import ad, ends, knowing, make_node, make_view
+from tests.support.announcing import ad, ends, make_node, make_view
 from tests.support.builders import make_pool, make_service
 from tests.support.frames import CLIENT_IP
 from tests.support.ownership.fabric import Fabric
@@ -24,15 +24,9 @@ from tests.support.ownership.nodes import (
 )
 from tests.support.ownership.process import Process
 
-from ferrolb.decisions.announce import addresses_of, keyed_parts
-from ferrolb.decisions.election import (
-    PROTOCOL,
-    Rules,
-    elect,
-)
-from ferrolb.decisions.failover import (
-    Speaker,
-)
+from ferrolb.decisions.announce import Sharers, addresses_of, keyed_parts
+from ferrolb.decisions.election import PROTOCOL, Rules, elect
+from ferrolb.decisions.failover import Speaker
 from ferrolb.decisions.failover.announcement import Announcement
 from ferrolb.decisions.failover.states import TRANSITIONS
 from ferrolb.model import FailedInterface
@@ -71,15 +65,13 @@ class Api:
     parts: dict
     groups: dict
     """For each address, those that must be on its node, including itself."""
-    sharers: object = None
-    """If Services have endpoints of their own, the `Sharers` that knows them."""
+    sharers: Sharers
 
     def inputs_of(self, part):
         """Return the Service, endpoints and view by which a speaker decides a part."""
-        if part is None or self.sharers is None:
+        if part is None:
             return part, self.endpoints, self.view
-        view = knowing(self.view, Rules.SHARERS | Rules.SERVABLE_SHARERS)
-        return *self.sharers.joint(part, view)[:2], self.view
+        return *self.sharers.joint(part, self.view)[:2], self.view
 
 
 class World(Fabric):
@@ -93,7 +85,8 @@ class World(Fabric):
         self.services = [
             make_service(f"s{n}", status=g, local=setup.is_local) for n, g in enumerate(groups)
         ]
-        self.with_cordon_flag = frozenset([*self.nodes][: setup.cordon_flags])
+        self.rules_in_force = Rules(0)
+        """Each rule by which some speaker has decided a Service."""
         self.actions = None
         """A list here collects what the machines ask for."""
         self.routed_pools = frozenset()
@@ -125,6 +118,7 @@ class World(Fabric):
             process = node.process = Process(self, node, proxy_s=0.0)
             replica = process.machine._replica
             process.members, replica.is_complete = members, True
+            process.abilities = dict.fromkeys(members, process.own_abilities)
             replica.facts.update(facts)
             process.on_carrier(now=0.0)
             process.on_members(now=0.0)
@@ -185,9 +179,16 @@ class World(Fabric):
         endpoints = ends(*(node.name for node in every if not node.no_endpoint))
         if ending := endpoints.nodes & {node.name for node in every if node.terminating}:
             endpoints = replace(endpoints, terminating=ending, unready=ending, is_draining=True)
-        self.api = Api(view, endpoints, parts, groups)
+        sharers = Sharers(self.endpoints_by_service(endpoints))
+        for service in self.services:
+            sharers.on_service(service.key, service)
+        self.api = Api(view, endpoints, parts, groups, sharers)
         for process in self.processes:
             self.after(self.random.uniform(0.001, 0.05), self.update_view, process)
+
+    def endpoints_by_service(self, endpoints):
+        """Return the function that gives a Service's endpoints. Here, all have the same."""
+        return lambda _: endpoints
 
     def update_view(self, process):
         if process.node.has_api and not process.node.stale:
@@ -276,10 +277,11 @@ class World(Fabric):
     def gossip(self):
         for process in self.processes:
             if not process.node.paused:
-                before = dict(process.members), dict(process.failures), dict(process.findings)
+                known = process.members, process.abilities, process.failures, process.findings
+                before = [*map(dict, known)]
                 for node in self.nodes.values():
                     self._judge_member(process, node)
-                if (process.members, process.failures, process.findings) != before:
+                if [*known] != before:
                     process.deliver(process.on_members)
 
     def _judge_member(self, process, node):
@@ -295,10 +297,9 @@ class World(Fabric):
                 members[name] = Speaker(
                     node.protocol, is_starting=other.is_starting, has_api=other.has_api
                 )
+                process.abilities[name] = other.own_abilities
                 process.failures[name] = _failures_of(node)
                 process.findings[name] = other.forwarding.findings
-                if self.setup.always_checks:  # it needs the interfaces, which travel with records
-                    process.machine.facts[name] = other.machine.facts[name]
         elif name in members:
             new = (self.now, self.random.uniform(1.0, 2.5))
             since, wait_s = process.unheard_since.setdefault(name, new)

@@ -1,35 +1,36 @@
-"""`make soak`: stories and pairs of events among simulated speakers, and pairs among `ferrolb vip`.
+"""`make soak`: fresh seeds for each generator of faults.
 
-It tries one seed after the other on each. A failure prints the options that replay it.
+| generator | plays |
+|---|---|
+| `weeks` | ordinary trouble and planned work, for whole programs on layer 2 and BGP |
+| `stories` | up to five faults of nodes, switches and firewalls, for the failover machine |
+| `pairs` | each pair of events at close offsets, for the failover machine |
+| `vip` | the same for `ferrolb vip`, with shutdowns and failing API servers |
 
-A failing story is minimized first. A row of "Limits" in docs/protocols/failover.md may explain it.
+The generators share the time equally. A seed also chooses the settings: the defaults with a
+failover time of 0.3 s or 3 s, those of docs/production.md, or for `stories` a mixture.
+
+A failure prints the options that replay it. The first story with each fault is minimized:
 
     make soak STORY="n3 n5; service a fd00::107; reject kubelet n5 n3; at 0 killall n3"
 
-`--harm` also prints the totals of the plain rule: FerroLB with its election replaced by MetalLB's.
-Everything else is unchanged, including the forwarding check and the handling of maintenance and
-failed interfaces.
+Commit that story with its cure, in `tests/simulation/stories/found.txt` or `weeks.txt`.
 
 `--plant` injects the bugs of `tests/support/ownership/planted.py` one at a time, and prints the
 story that detects each.
-
-The pairs are of these faults: crash, pause, restart, link loss and partition. For `ferrolb vip`,
-the simulation adds shutdowns and failing API servers. Exactly one node in each network partition
-must have the address, and the address must not move needlessly.
 """
 
 import argparse
+import secrets
 import sys
 import time
-from collections import Counter
-from functools import partial
-from itertools import count
+from dataclasses import dataclass, field
 
-from tests.support import ownership_pairs, vip_world
+from tests.support import ownership_pairs, vip_pairs, weeks
 from tests.support.ownership import planted, stored
-from tests.support.ownership.generator import night_at, story_at
+from tests.support.ownership.generator import story_at
 from tests.support.ownership.judge import Trial, faults_of
-from tests.support.ownership.run import WARM_UP_S, total
+from tests.support.ownership.run import total
 from tests.support.ownership.shrinker import shrink
 from tests.support.ownership.story import parse_story
 
@@ -39,38 +40,109 @@ def _say(*words, sep=" "):
     sys.stdout.flush()
 
 
-def _show(story):
-    trial = Trial(story)
-    for at, ip, old, new in trial.run.moves:
-        _say(f"{at - WARM_UP_S:7.3f} {ip}: {old} -> {new}")
-    _say(f"{story} => {stored.outcome(trial)}", *map(": ".join, trial.faults.items()), sep="\n")
-    return bool(trial.faults)
+class _Stories:
+    story_at, faults_of, shrink = map(staticmethod, (story_at, faults_of, shrink))
+
+    @staticmethod
+    def show(story):
+        trial = Trial(story)
+        for at, ip, old, new in trial.run.hops:
+            _say(f"{at:7.3f} {ip}: {old} -> {new}")
+        _say(f"{story} => {trial.harm}")
+        for name in sorted(trial.excuses):
+            _say(f"a stated limit: {name}")
+        for fault, detail in trial.faults.items():
+            _say(f"{fault}: {detail}")
+        return bool(trial.faults)
 
 
-def _shrunk(story, fault):
-    return f'{fault}: make soak STORY="{shrink(story, fault)}"'
+@dataclass
+class _StoryPlayer:
+    kind: object
+    shrunk: set = field(default_factory=set)
+    """The faults for which a story has been minimized."""
+
+    def show(self, seed):
+        return self.kind.show(self.kind.story_at(seed))
+
+    def play(self, seed):
+        story = self.kind.story_at(seed)
+        lines = []
+        for fault, detail in self.kind.faults_of(story).items():
+            lines.append(f"{fault}: {detail}")
+            if fault not in self.shrunk:
+                self.shrunk.add(fault)
+                lines.append(f'make soak STORY="{self.kind.shrink(story, fault)}"')
+        return lines
 
 
-def _try_story(generate, seed, report):
-    story = generate(seed)
-    if report:
-        _show(story)
-    return [_shrunk(story, fault) for fault in faults_of(story)]
+@dataclass
+class _PairPlayer:
+    kind: object
+
+    def show(self, seed):
+        faults = self.kind.faults_of(self.kind.case_at(seed), report=_say)
+        _say(*faults, sep="\n")
+        return bool(faults)
+
+    def play(self, seed):
+        case = self.kind.case_at(seed)
+        faults = self.kind.faults_of(case)
+        return faults and [case, *faults[:4]]
 
 
-def _sum_harm(seeds, **sizes):
-    ours, plain, failed = [], [], Counter()
+GENERATORS = {
+    "weeks": _StoryPlayer(weeks),
+    "stories": _StoryPlayer(_Stories),
+    "pairs": _PairPlayer(ownership_pairs),
+    "vip": _PairPlayer(vip_pairs),
+}
+
+
+@dataclass
+class _Tally:
+    name: str
+    played: int = 0
+    failed: int = 0
+    seconds: float = 0.0
+
+
+def soak(names, *, first, minutes):
+    """Play seeds until the time is over, and one at least; return whether any has failed."""
+    _say(f"seeds from {first}")
+    tallies = [*map(_Tally, names)]
+    end = time.monotonic() + 60 * minutes
+    while time.monotonic() < end or not all(each.played for each in tallies):
+        tally = min(tallies, key=lambda each: each.seconds)
+        seed, began = first + tally.played, time.monotonic()
+        lines = GENERATORS[tally.name].play(seed)
+        tally.played += 1
+        tally.seconds += time.monotonic() - began
+        if lines:
+            tally.failed += 1
+            _say(f"--program {tally.name} --seed {seed}:", *lines, sep="\n  ")
+    for tally in tallies:
+        _say(f"{tally.name}: {tally.played} seeds, {tally.failed} with faults")
+    return any(each.failed for each in tallies)
+
+
+def _replay(text):
+    if text.startswith("week"):
+        return weeks.show(weeks.parse_story(text))
+    return _Stories.show(parse_story(text))
+
+
+def _sum_harm(seeds):
+    harms, limited, failed = [], 0, 0
     for seed in seeds:
-        trial = Trial(story_at(seed, **sizes))
-        ours.append(trial.harm)
-        plain.append(trial.plain.harm)
-        is_own = bool(trial.faults.keys() - trial.plain.faults.keys())
-        failed.update(ours=bool(trial.faults), plain=bool(trial.plain.faults), own=is_own)
+        trial = Trial(story_at(seed))
+        harms.append(trial.harm)
+        limited += bool(trial.excuses)
+        failed += bool(trial.faults)
         if trial.faults:
-            _say(f"{seed}{'' if is_own else ', as the plain rule'}: {stored.outcome(trial)}")
-    _say(f"ours: {total(ours)}; {failed['ours']:d} fail, {failed['own']:d} unlike the plain rule")
-    _say(f"plain rule: {total(plain)}; {failed['plain']:d} fail")
-    return bool(failed["ours"])
+            _say(f"--program stories --seed {seed}: {trial.faults}")
+    _say(f"{total(harms)}; {limited} meet a stated limit, {failed} fail")
+    return bool(failed)
 
 
 def _plant(faults):
@@ -84,37 +156,30 @@ def _plant(faults):
 
 
 def _record():
-    for name in ("generated", "exceptions"):
-        _say("{}\n  before: {}\n  now:    {}".format(name, *stored.record(name)))
+    sums = {name: stored.record(name) for name in ("generated", "exceptions")}
+    for name, (before, now) in (sums | {"weeks": weeks.record()}).items():
+        _say(f"{name}\n  before: {before}\n  now:    {now}")
 
 
-def _try_pair(program, seed, report):
-    case = program.case_at(seed)
-    faults = program.faults_of(case, report=report)
-    return faults and [case, *faults[:4]]
-
-
-PROGRAMS = {
-    "stories": partial(_try_story, story_at),
-    "nights": partial(_try_story, lambda seed: night_at(seed, faults=seed % 3)),
-    "speaker": partial(_try_pair, ownership_pairs),
-    "vip": partial(_try_pair, vip_world),
-}
+def _time_deaths(speakers):
+    times = ownership_pairs.failover_times(speakers, deaths=5)
+    _say("seconds from each death to the next frame:", *(f"{took:.3f}" for took in times))
+    return len(times) < 5 or max(times) > 0.5
 
 
 def _options():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter
     )
-    parser.add_argument("--seconds", type=float, default=600.0)
-    parser.add_argument("--program", choices=PROGRAMS, help="only this one")
-    parser.add_argument("--first", type=int, default=0, help="the first seed")
-    parser.add_argument("--seed", type=int, help="run only this one, and show its moves")
-    parser.add_argument("--story", type=parse_story, help="instead, play this one")
+    parser.add_argument("--minutes", type=float, default=10.0)
+    parser.add_argument("--program", choices=GENERATORS, help="only this generator")
+    parser.add_argument(
+        "--first", type=int, default=secrets.randbelow(10**9), help="the first seed; random"
+    )
+    parser.add_argument("--seed", type=int, help="instead, play only this one, and show its moves")
+    parser.add_argument("--story", help="instead, play this story or week")
     parser.add_argument("--speakers", type=int, help="instead, let nodes die among so many")
     parser.add_argument("--harm", type=int, help="instead, sum up the harm of so many stories")
-    parser.add_argument("--events", type=int, help="with --harm: each story has so many")
-    parser.add_argument("--nodes", type=int, help="with --harm: each story has so many")
     parser.add_argument("--plant", action="store_true", help="instead, seek the planted faults")
     parser.add_argument("--record", action="store_true", help="instead, store today's harm")
     return parser.parse_args()
@@ -122,36 +187,20 @@ def _options():
 
 def main():
     options = _options()
+    names = [options.program] if options.program else [*GENERATORS]
     if options.story:
-        return _show(options.story)
+        return _replay(options.story)
+    if options.seed is not None:
+        return max(GENERATORS[name].show(options.seed) for name in names)
     if options.harm:
-        seeds = range(options.first, options.first + options.harm)
-        return _sum_harm(seeds, events=options.events, nodes=options.nodes)
+        return _sum_harm(range(options.first, options.first + options.harm))
     if options.plant:
         return _plant(planted.FAULTS) | _plant(planted.REMOVALS)
     if options.record:
         return _record()
     if options.speakers:
-        times = ownership_pairs.failover_times(options.speakers, deaths=5)
-        _say("seconds from each death to the next frame:", *(f"{took:.3f}" for took in times))
-        return 0 if len(times) == 5 and max(times) <= 0.5 else 1
-    return _soak(options)
-
-
-def _soak(options):
-    names = [options.program] if options.program else [*PROGRAMS]
-    until, failed, done = time.monotonic() + options.seconds, Counter(), 0
-    for seed in count(options.first) if options.seed is None else [options.seed]:
-        done += 1
-        for name in names:
-            if lines := PROGRAMS[name](seed, None if options.seed is None else _say):
-                failed[name] += 1
-                _say(f"--program {name} --seed {seed}:", *lines, sep="\n  ")
-        if time.monotonic() > until:
-            break
-    for name in names:
-        _say(f"{name}: {done} seeds, {failed[name]} with faults")
-    return 1 if failed else 0
+        return _time_deaths(options.speakers)
+    return soak(names, first=options.first, minutes=options.minutes)
 
 
 if __name__ == "__main__":

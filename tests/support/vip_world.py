@@ -5,15 +5,13 @@ can also be `killed`, `hung`, or `slow`.
 """
 
 from ipaddress import ip_address
-from itertools import product
 from math import inf
-from random import Random
 from types import SimpleNamespace
+from typing import NamedTuple
 
-from tests.support.ownership_pairs import EVENTS, RETURN_S, ROLES, Event, case_of
+from tests.support.ownership_pairs import RETURN_S
 from tests.support.ownership_world import WAY_S, Network, Process, World
 
-from ferrolb.decisions.election import elect
 from ferrolb.protocols.arp_ndp import Claimed, Reply
 from ferrolb.vip.holder import Holder
 from ferrolb.vip.peers import JOIN_S
@@ -28,34 +26,19 @@ LATE_S = 1.25
 
 API_TIMEOUT_S = 1.0
 
-
-def _striking(effect, seconds):
-    return Event(lambda world, node: world.strike(node, effect, seconds), seconds, moves=True)
-
-
-def _shut_down(world, node):
-    """As systemd does: all get SIGTERM, and the network stays until the server has ended."""
-    world.strike(node, "killed", 8.0)
-    world.restart_speaker(node, 8.0)
-    world.after(4.0, world.strike, node, "down", 4.0)
+FIRST_USE_S = 2.0
+"""So long a starting node may ask whether another host has the address."""
 
 
-def _all_are_slow(world, _node):
-    for node in world.nodes.values():
-        world.after(world.random.random(), world.strike, node, "slow", 10.0)
+class Take(NamedTuple):
+    """A node has added the address to its interface."""
 
-
-VIP_EVENTS = {name: event for name, event in EVENTS.items() if name != "maintenance"} | {
-    "long crash": _striking("stopped", 22.0),
-    "long pause": _striking("paused", 22.0),
-    "server is killed": _striking("killed", 4.0),
-    "server hangs": _striking("hung", 6.0),
-    "late answer": _striking("hung", 1.9)._replace(moves=False),
-    "all are slow": Event(_all_are_slow, 11.0),
-    "shutdown": Event(_shut_down, 10.0, moves=True),
-}
-LONG = {"long crash", "long pause"}
-PARTING = {"gossip fails", "long silence", "cable, then a port that blocks"}
+    at: float
+    node: str
+    beside: list
+    """The nodes that it reaches, and that have the address too."""
+    is_blind: bool
+    """Whether it has just started, has met no other node, and cannot hear their kernels."""
 
 
 class VipProcess(Process):
@@ -75,6 +58,7 @@ class VipProcess(Process):
             now=world.now,
         )
         self.machine, self.announcer, self.held = self.holder.machine, self.holder.announcer, None
+        self.started_at = world.now
         self.announcer.set_listener(
             SimpleNamespace(on_request=self._on_request, on_frame=self.machine.on_frame)
         )
@@ -155,15 +139,12 @@ class VipProcess(Process):
 
 
 class VipWorld(World):
-    """`doubles` has each time that a node added the address beside one that it reaches.
-
-    `lasting` is not empty if both still had it a moment later.
-    """
+    """`lasting` is not empty if two nodes still had the address a moment after a `Take`."""
 
     def __init__(self, setup, *, is_routed=False):
         super().__init__(setup)
         self.failover_times = {}
-        self.is_routed, self.doubles, self.lasting = is_routed, [], []
+        self.is_routed, self.takes, self.lasting = is_routed, [], []
         self._expires_at = {}
         for node in self.nodes.values():
             node.killed, node.hung, node.slow = set(), set(), set()
@@ -172,13 +153,22 @@ class VipWorld(World):
     def holders(self):
         return [node for node, at in self._expires_at.items() if self.now < at]
 
+    @property
+    def doubles(self):
+        return [take for take in self.takes if take.beside]
+
     def write_address(self, node, held):
         if held and node not in self.holders:
-            reached = [other for other in self.holders if self.connects(node, other)]
-            self.doubles += [(self.now, node.name, other.name) for other in reached]
+            reached = [other.name for other in self.holders if self.connects(node, other)]
+            self.takes.append(Take(self.now, node.name, reached, self._is_blind(node.process)))
             if reached:
                 self.after(RETURN_S, lambda: self.lasting.extend(self.holders[1:]))
         self._expires_at[node] = self.now + LIFETIME_S + LATE_S if held else -inf
+
+    def _is_blind(self, process):
+        is_new = self.now < process.started_at + JOIN_S + FIRST_USE_S
+        is_alone = process.members.keys() == {process.node.name}
+        return is_new and is_alone and self.setup.network is not Network.PLAIN
 
     def start_speaker(self, node, proxy_s=0.0):
         if node.down:
@@ -199,62 +189,3 @@ class VipWorld(World):
             for other in self.holders:
                 if other is not node and mac in {None, other.mac} and self.passes(other):
                     self.tell(node, VIP, other.mac, is_answer=True)
-
-
-def case_at(seed):
-    """Return the case of a number; consecutive numbers go through all pairs, in a mixed order."""
-    pairs = [*product(VIP_EVENTS, VIP_EVENTS, ROLES)]
-    Random(0).shuffle(pairs)
-    return case_of(*pairs[seed % len(pairs)], seed=seed // len(pairs))
-
-
-def faults_of(case, *, report=None):
-    """Run a case of `ownership_pairs`, and return the promises that it breaks."""
-    world = VipWorld(case.setup).start()
-    world.run(1.0 + world.random.random())
-    world.moves.clear()
-    (owner,) = world.holders
-    order = [*dict.fromkeys((owner.name, *elect(VIP, world.nodes, scores={})))]
-    events = [(at, name, world.nodes[order[role % len(order)]]) for at, name, role in case.events]
-    for at, name, node in events:
-        world.after(at, VIP_EVENTS[name].begin, world, node)
-    on_owner = [name for _, name, node in events if node is owner]
-    names = [name for _, name, _ in events]
-    may_move = any(VIP_EVENTS[name].moves for name in on_owner)
-    may_move |= on_owner == ["short silence"] * 2
-    # a node that misses the failure of etcd, or its end, seems to have the better server
-    may_move |= "API is away" in names and len({*names}) > 1
-    # a prompt server that falls silent just at vip's SIGTERM seems to be ending
-    may_move |= "restart" in on_owner and ("late answer" in on_owner or "all are slow" in names)
-    # the owner's server may then be silent for 3 s before any other is late
-    may_move |= "late answer" in on_owner and "all are slow" in names
-    may_move |= _may_start_blind(world, {*names})
-    gap_s = 0.0
-    for _ in range(int(10 * (max(at + VIP_EVENTS[name].seconds for at, name, _ in events) + 8))):
-        world.run(0.1)
-        gap_s += 0.1 * (owner not in world.holders)
-    if report:
-        report(
-            case.setup, [(at, name, node.name) for at, name, node in events], *world.moves, sep="\n"
-        )
-    doubles = () if _is_stated_limit(world, {*names}) else world.doubles
-    faults = [f"never both: {double}" for double in doubles]
-    if [node.name for node in world.holders] != [world.cache[VIP]]:
-        faults.append(f"at rest: {[node.name for node in world.holders]} have the address")
-    if not may_move and (world.moves or gap_s):
-        faults.append(f"it stays: {world.moves}, away for {gap_s:.1f} s")
-    return faults
-
-
-def _may_start_blind(world, names):
-    """A program starts while no other runs, and the switch hides the kernel's answer."""
-    is_hidden = world.setup.network is not Network.PLAIN
-    absences = {"restart", "crash", "reboot", "shutdown", *LONG}
-    return is_hidden and len(world.nodes) == 2 and names <= absences
-
-
-def _is_stated_limit(world, names):
-    """The end of a partition takes a moment, or the lifetime if the owner's program is absent."""
-    is_parted = not names.isdisjoint(PARTING)
-    is_absent = not names.isdisjoint({"shutdown", *LONG})
-    return _may_start_blind(world, names) or (is_parted and (is_absent or not world.lasting))

@@ -36,6 +36,11 @@ SHUTDOWN_S = 2.0
 """From the end of a kubelet to that of its node's network."""
 
 
+def is_fault(step):
+    """Return whether a step can end, unlike an edit."""
+    return step.kind not in {"service", "annotate", "release", "clients", "arping"}
+
+
 def begin(world, step, seconds):
     """Carry out a step, and undo it after so many seconds."""
     match step.kind:

@@ -2,7 +2,7 @@
 
 from tests.support.ownership.nodes import WAY_S, Network
 
-from ferrolb.decisions.election import PROTOCOL
+from ferrolb.decisions.election import PROTOCOL, Rules
 from ferrolb.decisions.forwarding import ROUND_S, ForwardingCheck, HostQuery, Peer, Sign, Target
 from ferrolb.model import FaultCause
 from ferrolb.protocols.syn import Reply
@@ -37,9 +37,8 @@ class Forwarding:
             and not (member.is_suspected or member.is_starting)
         }
         own = facts[self._node.name].interfaces
-        self._check.set_cluster(
-            own, peers, may_move=process.all_know_serving, is_starting=process.is_starting
-        )
+        may_move = Rules.SERVING in process.rules
+        self._check.set_cluster(own, peers, may_move=may_move, is_starting=process.is_starting)
         self._publish()
 
     def run(self):

@@ -11,7 +11,7 @@ from itertools import chain, islice
 from math import inf
 from random import Random
 
-from tests.support.ownership.nodes import ANNOTATIONS, Network, Setup
+from tests.support.ownership.nodes import ANNOTATIONS, Network, Setup, settings_at
 from tests.support.ownership.story import Step, Story
 
 from ferrolb.decisions.election import elect
@@ -39,6 +39,8 @@ KINDS = {
     "shutdown": (1, (6, inf)),
     "no-endpoint": (2, (0.3, 2, 5, inf)),
     "maintenance": (3, (0.3, 2, 5, inf)),
+    "cordon": (2, (0.3, 5, 12, inf)),
+    "terminating": (2, (0.3, 2, 5)),
     "no-ndp": (1, (2, 5, inf)),
     "no-rules": (1, (2, 12, inf)),
     "no-forwarding": (1, (2, 12, inf)),
@@ -68,28 +70,28 @@ GOSSIP_FILTERS = (
 )
 
 
-def story_at(seed, *, events=None, nodes=None):
-    """Return the story of a seed; with so many events and nodes, if those are given."""
-    return _Author(seed, nodes).story(events)
-
-
-def night_at(seed, *, faults=0):
-    """Return a story of drains, reboots and scaling, which so many other events disturb."""
-    return _Author(seed, None).night(faults)
+def story_at(seed):
+    """Return the story of a seed. Three seeds of four have one of the `SETTINGS`."""
+    story = _Author(seed).story()
+    settings = settings_at(seed)
+    steps = story.steps
+    if "annotation" in settings:
+        steps = tuple(step for step in steps if step.kind != "annotate")
+    return Story(replace(story.setup, **settings), steps)
 
 
 class _Author:
-    def __init__(self, seed, nodes):
+    def __init__(self, seed):
         self.random = random = Random(seed)
         self.numbers = random.sample(range(1, 250), 40)
         self.services, self.steps = {}, []
-        nodes = nodes or random.choice((2, 2, 3, 3, 3, 4, 5))
-        self.names = [f"n{n}" for n in random.sample(range(1, max(10, nodes + 1)), nodes)]
+        nodes = random.choice((2, 2, 3, 3, 3, 4, 5))
+        self.names = [f"n{n}" for n in random.sample(range(1, 10), nodes)]
 
     def chance(self, share):
         return self.random.random() < share
 
-    def story(self, events):
+    def story(self):
         random, steps = self.random, self.steps
         steps += (Step("service", self.new_service()) for _ in range(random.choice((1, 1, 2, 3))))
         self.names = elect(ip_address(self.services["a"][0]), self.names, scores={})
@@ -103,44 +105,11 @@ class _Author:
         if self.chance(0.15):
             kind = random.choice(("no-ndp", "maintenance", "no-endpoint"))
             steps.append(Step(kind, (self.node(),), seconds=random.choice((2, inf))))
-        steps += islice(self.events(), events or random.choice((1, 2, 3, 4, MOST_EVENTS)))
+        steps += islice(self.events(), random.choice((1, 2, 3, 4, MOST_EVENTS)))
         setup = self.setup()
-        if self.chance(0.08) and not events:  # a congested network widens every race
+        if self.chance(0.08):  # a congested network widens every race
             steps.append(Step("delay", ("udp", "all", "all"), 0.0, 8))
         return Story(setup, tuple(sorted(steps, key=lambda step: step.at)))
-
-    def night(self, faults):
-        random, steps = self.random, [Step("clients")]
-        steps += (Step("service", self.new_service()) for _ in range(random.choice((1, 2))))
-        if self.chance(0.5):
-            steps.append(Step("annotate", self.annotation()))
-        at = 0.0
-        for name in random.sample(self.names, min(3, len(self.names))):
-            work = random.choice((self.reboot, self.reboot, self.scale))(name, at)
-            steps += work
-            at = max(step.end for step in work) + random.choice((0.5, 3))
-        edges = [edge for step in steps if step.at >= 0 for edge in (step.at, step.end)]
-        for kind in random.choices([*KINDS], k=faults):
-            near = round(random.choice(edges) + random.choice(NEAR_S), 2)
-            steps.append(self.event(kind, max(0.0, near)))
-        flags = random.choice((0, len(self.names) - 1, len(self.names)))
-        setup = replace(self.setup(), cordon_flags=flags)
-        return Story(setup, tuple(sorted(steps, key=lambda step: step.at)))
-
-    def reboot(self, name, at):
-        """Cordon, drain, reboot and uncordon a node. With `off`, its network stops first."""
-        steps = [
-            Step("cordon", (name,), at, 14),
-            Step(self.random.choice(("shutdown", "shutdown", "off")), (name,), at + 4, 7),
-        ]
-        is_daemon_set = self.chance(0.25)
-        return steps if is_daemon_set else [*steps, *self.scale(name, at + 0.5, seconds=14)]
-
-    def scale(self, name, at, seconds=5):
-        """Take a node's Pod away, perhaps after a preStop, and give it a new one."""
-        pre_stop_s = self.random.choice((0, 2))
-        gone = Step("no-endpoint", (name,), at + pre_stop_s, seconds - pre_stop_s)
-        return [Step("terminating", (name,), at, seconds), gone] if pre_stop_s else [gone]
 
     def events(self):
         random, weights = self.random, [weight for weight, _ in KINDS.values()]
@@ -151,6 +120,8 @@ class _Author:
             edges += (step.at, step.end)
             if kind in {"off", "silence"} and self.chance(0.25):  # the router runs on its host
                 yield replace(step, kind="no-gateway", words=())
+            if kind == "terminating" and step.end < inf:  # the Pod ends, and another comes
+                yield replace(step, kind="no-endpoint", at=round(step.end - 0.1, 2))
             if step.end < inf and self.chance(0.25):  # it flaps
                 again = round(step.end + random.choice(FLAP_S), 2)
                 yield replace(step, at=again, seconds=random.choice(KINDS[kind][1]))

@@ -4,6 +4,7 @@ from functools import partial
 from math import inf
 from unittest.mock import patch
 
+from tests.support.ownership import process
 from tests.support.ownership.stored import read
 
 from ferrolb.decisions.failover import Ownership, as_successor, rules, turns
@@ -12,8 +13,10 @@ from ferrolb.decisions.failover.groups import Groups
 from ferrolb.decisions.failover.inbox import Inbox
 from ferrolb.decisions.failover.states import Owning
 from ferrolb.decisions.failover.watch import EchoMonitor
+from ferrolb.protocols.arp_ndp import Announcer
 from ferrolb.protocols.records import Channel, Consent, Replica, Withdrawn
 from ferrolb.protocols.records.detours import Detours
+from ferrolb.vip.holder import Holder
 
 
 def _around(owner, name, wrapper):
@@ -65,12 +68,40 @@ def _without_records(real, machine, *, now):
     return real(machine, now=now)
 
 
+class _LateAnnouncer(Announcer):
+    """Goes on answering for 3 s after an address is withdrawn."""
+
+    def __init__(self, **words):
+        super().__init__(**words)
+        self._ends = {}
+
+    def withdraw(self, key, *, now):
+        self._ends.setdefault(key, now + 3)
+
+    def next_deadline(self):
+        return min(filter(None, (super().next_deadline(), *self._ends.values())), default=None)
+
+    def frames_to_send(self, *, now):
+        for key in [key for key, end in self._ends.items() if end <= now]:
+            del self._ends[key]
+            super().withdraw(key, now=now)
+        return super().frames_to_send(now=now)
+
+    def announce(self, key, held, *, now):
+        self._ends.pop(key, None)
+        return super().announce(key, held, now=now)
+
+
 FAULTS = {
     "the owner consents to anyone": _around(rules, "consent", lambda real, *args: real(*args[:2])),
     "a successor takes without consent": _around(as_successor, "_ask", lambda *_: Owning()),
     "all successors take": _around(as_successor, "_succession", _all_first),
     "a stand-in gives its own MAC address": _around(Inbox, "_stand_in", _own_mac),
     "--failover-time is ignored": _setting("failover_s", lambda _: 0.3),
+    "a failover takes 5 s": _setting("failover_s", lambda _: 5.0),
+    "a restart moves the address": _setting("grace_s", lambda _: 0.0),
+    "two nodes answer for 3 s": patch.object(process, "Announcer", _LateAnnouncer),
+    "a former owner goes on answering": _around(Announcer, "withdraw", lambda *_, **__: False),
     "a grace of 10 s": _setting("grace_s", lambda seconds: min(seconds, 10.0)),
     "failover 0.3 s late": _setting("failover_s", lambda seconds: seconds + 0.3),
     "no announcement after withdrawn": _ignoring(Inbox, "_on_entry", Withdrawn),
@@ -100,6 +131,12 @@ REMOVALS = {
     "no turns": patch.object(turns, "TURN_S", 1e6),
 }
 """Mechanisms that few stories need. One whose removal no story notices should go."""
+
+VIP_FAULTS = {
+    "a failover takes 5 s": _argument(Holder, "__init__", "failover_s", lambda _: 5.0),
+    "a restart moves the address": FAULTS["a restart moves the address"],
+    "both nodes have the address": FAULTS["a successor takes without consent"],
+}
 
 
 def finding(fault):

@@ -13,10 +13,11 @@ from tests.support.ownership.nodes import (
 
 from ferrolb.decisions.announce import HEAD_START_S, Announce, addresses_of, service_key
 from ferrolb.decisions.election import (
+    DRAINS,
     MARK,
-    PROTOCOL,
     Report,
     Rules,
+    common_rules,
     with_report,
 )
 from ferrolb.decisions.failover import (
@@ -54,6 +55,20 @@ PASS_S = 0.0005
 START_S = 3.0
 """So long after it has read the API, a speaker is expected to work, whether it says so or not."""
 
+FIRST_WITH_CHECK = 3
+"""The protocol of the first release with the forwarding check."""
+
+
+def _abilities_of(node, setup):
+    """Return a speaker's gossip metadata. Protocol 0 is `--failover-profile=metallb`."""
+    report = Report(
+        protocol=node.protocol,
+        knows_serving=not 0 < node.protocol < FIRST_WITH_CHECK,
+        keeps_connections=setup.keeps_connections,
+        cordon_is_maintenance=setup.cordon_is_maintenance,
+    )
+    return with_report(MARK + DRAINS, report)
+
 
 class Process:
     """A speaker. It calls the machine as `speaker.program` and `speaker.members` do.
@@ -76,11 +91,14 @@ class Process:
             now=world.now,
         )
         self.announcer.set_listener(self.machine)
+        self.own_abilities = _abilities_of(node, setup)
         self.told_failover_s = None
         if setup.other_failover_s:
             self.told_failover_s = self.machine.failover_s_of(node.name)
             self._report(is_starting=True)
         self.members, self.unheard_since, self.rejoin_at = {}, {}, {}
+        self.abilities = {}
+        """The words by which each member has said in the gossip which rules it knows."""
         self.failures = {}
         """The failed interfaces that each speaker has last reported in the gossip."""
         self.forwarding, self.findings = Forwarding(self, budget), {}
@@ -101,11 +119,9 @@ class Process:
         return has_had_time and not (self.node.paused or self.is_leaving)
 
     @property
-    def all_know_serving(self):
-        return all(self._has_check(member.protocol) for member in self.members.values())
-
-    def _has_check(self, protocol):
-        return protocol == PROTOCOL or self.world.setup.always_checks
+    def rules(self):
+        """The rules of the election, found as a real speaker finds them."""
+        return common_rules([self.abilities[name] for name in self.members])
 
     @property
     def answers_for(self):
@@ -179,7 +195,7 @@ class Process:
                     assert_never(step)
         self.has_decided = True
         self.spawn(self._follow_kubelets)
-        if self._has_check(self.node.protocol):
+        if self.node.protocol >= FIRST_WITH_CHECK:
             self.spawn(self.forwarding.run)
 
     def _recall_owners(self):
@@ -345,6 +361,7 @@ class Process:
 
     def make_passes(self, *, now):
         keys, self.queue, self.has_pass = self.queue, {}, False
+        self.world.rules_in_force |= self.api.view.rules
         for key in () if self.is_leaving else keys:
             part = self.api.parts.get(key)
             self.announcer.reach.watch(key, () if part is None else addresses_of(part))
@@ -385,11 +402,8 @@ class Process:
         self.queue |= dict.fromkeys((*api.parts, *self.decisions))
         failed = {name: cards for name in self.members if (cards := self.failures.get(name))}
         fitness = Fitness(failed=failed, starting=self._starting())
-        rules = api.view.rules & ~Rules.SERVING
-        if self.members and self.members.keys() <= self.world.with_cordon_flag:
-            rules |= Rules.CORDONS
-        if self.all_know_serving:
-            rules |= Rules.SERVING
+        rules = self.rules
+        if Rules.SERVING in rules:
             told = self.findings.keys() & self.members.keys()
             fitness = fitness.with_faults({name: self.findings[name].faults for name in told}, {})
         view = replace(api.view, members=frozenset(self.members), fitness=fitness, rules=rules)

@@ -52,6 +52,8 @@ class Sighting(NamedTuple):
     at: float
     ip: object
     what: str
+    node: str | None
+    """The node that clients are sent to, or that should have answered them."""
 
 
 class Run(World):
@@ -59,7 +61,7 @@ class Run(World):
         super().__init__(story.setup)
         self.story = story
         self.sightings = []
-        """Each moment at which an address was unserved, answered twice, or moving."""
+        """Each moment at which an address was unserved, unanswered, answered twice, or moving."""
         self.most_answers = 0
         """The most answers that one request has got."""
         self.named = set()
@@ -77,6 +79,11 @@ class Run(World):
     @property
     def harm(self):
         return Harm(**{k: round(max(v.values()), 2) for k, v in self._figures.items()})
+
+    @property
+    def hops(self):
+        """The `moves` in the story's time."""
+        return [(at - WARM_UP_S, *rest) for at, *rest in self.moves]
 
     def play(self, *, until):
         if not self.now:
@@ -105,24 +112,27 @@ class Run(World):
         if step.kind in {"clients", "arping"}:
             self.at(WARM_UP_S - 1 - self.random.random(), self.let_ask, step.kind)
 
-    def _count(self, ip, what, figure, amount):
+    def _see(self, ip, what):
+        return Sighting(self.time, ip, what, self.cache.get(ip))
+
+    def _count(self, sighting, figure, amount):
         if self.time >= 0:
-            self._figures[figure][ip] += amount
-            self.sightings.append(Sighting(self.time, ip, what))
+            self._figures[figure][sighting.ip] += amount
+            self.sightings.append(sighting)
 
     def _sample(self):
         answering = [each.answers_for for each in self.processes]
         for ip in self.api.groups:
             if ip in self.cache and not self.delivers(self.cache[ip], ip) and self.able(ip):
-                self._count(ip, "unserved", "cached", SAMPLE_S)
+                self._count(self._see(ip, "unserved"), "cached", SAMPLE_S)
             if sum(ip in addresses for addresses in answering if addresses) > 1:
-                self._count(ip, "answered twice", "twice", SAMPLE_S)
+                self._count(self._see(ip, "answered twice"), "twice", SAMPLE_S)
         self.after(SAMPLE_S, self._sample)
 
     def _learn(self, ip, node):
         if (old := self.nodes.get(self.cache.get(ip), node)) is not node and ip in self.api.groups:
             is_living = self.delivers(old.name, ip) and not (old.maintenance or old.no_kubelet)
-            self._count(ip, "moving", "moves", int(is_living))
+            self._count(self._see(ip, "moving"), "moves", int(is_living))
         super()._learn(ip, node)
 
     def _ask_all(self, kind):
@@ -134,19 +144,22 @@ class Run(World):
     def _ask(self, ip, client, *, waited_s):
         good = {name for name in self.nodes if self.delivers(name, ip)}
         counts = bool(self.able(ip)) and not self.loss  # a lost request is no speaker's fault
-        self.after(1.0, self._look, self.request(ip, client), good, counts, waited_s)
+        failing = [name for name in self.announcers(ip) if name not in good]
+        miss = Sighting(self.time, ip, "unanswered", failing[0] if failing else self.cache.get(ip))
+        self.after(1.0, self._look, self.request(ip, client), miss, good, counts, waited_s)
 
-    def _look(self, request, good, counts, waited_s):
+    def _look(self, request, miss, good, counts, waited_s):
         """A client may take any of its answers, so each must be good."""
         ip, client, answers = request.ip, request.client, request.answers
         self.most_answers = max(self.most_answers, len(request.senders))
         self.named |= answers
         if len(answers) > 1 >= len(answers.intersection(request.senders)) and not waited_s:
-            self._count(ip, "answered twice", "twice", ASK_S)  # no sample shows a stand-in
+            # no sample shows a stand-in
+            self._count(miss._replace(what="answered twice"), "twice", ASK_S)
         if client in CLIENTS.values() or ip not in self.api.groups or (answers and answers <= good):
             return
         if counts:
-            self._count(ip, "unserved", "new", 0 if waited_s else ASK_S)
+            self._count(miss, "new", 0 if waited_s else ASK_S)
             self._figures["wait"][ip] = max(self._figures["wait"][ip], waited_s + 1)
         if not answers and counts and waited_s < PATIENCE_S:
             self._ask(ip, client, waited_s=waited_s + 1)

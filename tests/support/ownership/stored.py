@@ -35,17 +35,13 @@ class Stored(NamedTuple):
 
     @property
     def limits(self):
-        words = (word.split("=") for word in self.figures.split("|")[0].split() if word != "none")
+        words = (word.split("=") for word in self.figures.split() if word != "none")
         ranges = {name: text.rpartition("..") for name, text in words}
         return {name: (float(low or -inf), float(high)) for name, (low, _, high) in ranges.items()}
 
     @property
     def harm(self):
         return Harm(**{name: high for name, (_, high) in self.limits.items()})
-
-    @property
-    def faults(self):
-        return {fault for part in self.figures.split(" | ")[1:2] for fault in part.split(", ")}
 
     def breaches(self):
         """Play the story; return its faults, and the figures that are beyond their limits."""
@@ -69,13 +65,6 @@ def figures_of(trial):
     }
 
 
-def outcome(trial):
-    """Return a story's harm as text. That of a failing one has its faults, and the plain rule's."""
-    if not trial.faults:
-        return str(trial.harm)
-    return f"{trial.harm} | {', '.join(sorted(trial.faults))} | plain rule: {trial.plain.harm}"
-
-
 def read(name):
     title, found = "", []
     for line in filter(None, (FOLDER / f"{name}.txt").read_text().splitlines()):
@@ -96,7 +85,7 @@ def record(name):
         lines += (f"{story_at(seed)} => " for seed in SEEDS)
     parts = (line.partition(" => ") for line in lines)
     lines = [
-        text + (arrow and arrow + outcome(Trial(parse_story(text)))) for text, arrow, _ in parts
+        text + (arrow and f"{arrow}{Trial(parse_story(text)).harm}") for text, arrow, _ in parts
     ]
     path.write_text("\n".join(lines) + "\n")
     return before, total(each.harm for each in read(name))

@@ -47,14 +47,24 @@ class Story:
         return {name: value for name, value in values.items() if value != getattr(PLAIN, name)}
 
     def __str__(self):
-        settings = (f"{k}={v.name if k == 'network' else v}" for k, v in self.settings.items())
+        settings = (f"{name}={_text_of(value)}" for name, value in self.settings.items())
         return "; ".join((" ".join((*self.setup.names, *settings)), *map(str, self.steps)))
+
+
+def _text_of(value):
+    return value.name if isinstance(value, Network) else value
+
+
+def _value_of(name, text):
+    if name == "network":
+        return Network[text]
+    return text if name == "annotation" else literal_eval(text)
 
 
 def parse_story(text):
     head, *steps = map(shlex.split, text.split(";"))
-    pairs = (word.split("=") for word in head if "=" in word)
-    settings = {k: Network[v] if k == "network" else literal_eval(v) for k, v in pairs}
+    pairs = (word.split("=", 1) for word in head if "=" in word)
+    settings = {name: _value_of(name, text) for name, text in pairs}
     names = tuple(word for word in head if "=" not in word)
     return Story(Setup(names=names, addresses=0, **settings), tuple(map(_parse_step, steps)))
 

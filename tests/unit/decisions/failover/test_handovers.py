@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 from tests.support.ownership_world import Setup, World, add_service, started
 
+from ferrolb.decisions.announce import Sharers
 from ferrolb.decisions.election import elect
 
 
@@ -44,7 +45,8 @@ def test_an_owner_whose_terminating_pod_refuses_hands_over_at_once():
     world.run(1)
     assert world.answers(ip) == {owner.name}
     refusing = replace(world.api.endpoints, refusing=frozenset({owner.name}))
-    owner.process.deliver(owner.process.on_api, replace(world.api, endpoints=refusing))
+    api = replace(world.api, endpoints=refusing, sharers=Sharers(lambda _: refusing))
+    owner.process.deliver(owner.process.on_api, api)
     world.run(0.01)
     assert world.answers(ip) == {successor.name}
 

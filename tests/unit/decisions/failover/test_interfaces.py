@@ -56,7 +56,7 @@ def test_it_leaves_an_owner_without_rules_once_the_successor_is_connected(setup,
 
 
 def test_it_does_not_return_to_a_port_that_does_not_forward_yet():
-    world, ip, (owner, other) = started(nodes=2, has_second_card=True)
+    world, ip, (owner, other) = started(nodes=2, has_second_card=True, is_local=False)
     world.strike(owner, "no_carrier", 2.0)
     world.strike(owner, "cut", 30.0)
     world.run(29.9)

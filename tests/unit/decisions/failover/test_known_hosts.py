@@ -13,7 +13,8 @@ class Vlan(World):
     """Nodes of which only the `numbered` have an address on the VLAN. Its only client has left."""
 
     def __init__(self, *, numbered=()):
-        super().__init__(Setup(nodes=2, addresses=1, has_gateway=False, has_second_card=True))
+        setup = Setup(nodes=2, addresses=1, is_local=False, has_gateway=False, has_second_card=True)
+        super().__init__(setup)
         self.conflicts = 0
         for name in self.nodes.keys() - numbered:
             self.nodes[name].port = replace(self.nodes[name].port, addresses=())

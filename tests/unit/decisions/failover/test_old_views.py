@@ -11,7 +11,7 @@ pytestmark = pytest.mark.rule("L1", "K1", "W-19")
 
 
 def outdated(protocol=0):
-    world, ip, (owner, other) = started(nodes=2, addresses=1, protocol=protocol)
+    world, ip, (owner, other) = started(nodes=2, addresses=1, protocol=protocol, is_local=False)
     world.strike(owner, "no_api")
     world.strike(owner, "maintenance")
     world.run(5.5)

@@ -89,7 +89,7 @@ def test_a_speaker_that_stops_on_a_cordoned_node_hands_over_and_ends_at_once():
 
 @pytest.mark.rule("C-22")
 def test_an_address_returns_to_a_rebooted_node_only_with_its_service_proxy():
-    world, ip, (owner, _) = started(nodes=2)
+    world, ip, (owner, _) = started(nodes=2, is_local=False)
     world.strike(owner, "down", 1.0)
     world.run(1.0)
     world.moves.clear()

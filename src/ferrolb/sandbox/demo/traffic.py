@@ -153,6 +153,7 @@ def show_maintenance(up: Cluster, lab: Lab, judge: Judge, say: Say) -> None:
     with counting_broken(lab, address, say):
         for change in (f"{_MAINTENANCE}=true", f"{_MAINTENANCE}-"):
             former, since = await_owner(judge.witness, ip), time.monotonic()
+            judge.expect(ip)  # a request that crosses the handover may get both nodes' answers
             say(f"$ kubectl annotate node {owner} {change}\n")
             say(up.kubectl("annotate", "node", owner, change))
             successor, _ = _await_successor(judge.witness, ip, former, since=since)

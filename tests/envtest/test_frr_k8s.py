@@ -75,11 +75,12 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RoutedCluster]
     options = real_options(
         name="frr-k8s", root=folder, nodes=1, kube_proxy=ProxyKind.OWN, speaker_command=SPEAKER
     )
+    definitions = frr_k8s_definitions()  # the first call builds for minutes
     with frr_webhook(by_hand()["spec"]) as webhook, Lab.up(options) as lab:
         lab.fault("stop", "n1")
         up = RoutedCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         up.start_router()
-        up.apply(frr_k8s_definitions())
+        up.apply(definitions)
         up.kubectl("wait", "--for=condition=established", "crd", "--all")
         up.apply(
             pool("far", FAR),
@@ -98,11 +99,12 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RoutedCluster]
             webhook,
         )
         lab.add_pod("web-1", "n1", labels={"app": "web"})
-        node = start_frr_k8s(lab, "n1", folder / "frr-k8s.log")
-        with up.judged(N1):
-            yield up
-        lab.down()
-        node.wait()
+        with start_frr_k8s(lab, "n1", lab.folder / "frr-k8s.log"):
+            try:
+                with up.judged(N1):
+                    yield up
+            finally:
+                lab.down()
 
 
 @pytest.mark.rule("B-90")

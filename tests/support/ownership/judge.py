@@ -124,7 +124,9 @@ class Trial:
         run = self.run
         if ip not in run.api.groups:
             return "left over"
-        if not run.api.groups[ip] <= process.answers_for.keys():
+        missing = run.api.groups[ip] - process.answers_for.keys()
+        is_elsewhere = any(missing & each.answers_for.keys() for each in run.processes)
+        if missing and (is_elsewhere or run.able(ip)):
             return "parted"
         if process.node.maintenance and any(not each.maintenance for each in run.able(ip)):
             return "in maintenance"

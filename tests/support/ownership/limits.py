@@ -271,12 +271,6 @@ def speakers_have_never_met(breach):
     return breach.what in {"answered twice", "in maintenance"} and _have_never_met(breach)
 
 
-@LIMITS.stated(DETAILS, "The only node with a speaker cannot do NDP")
-def the_last_speaker_cannot_do_ndp(breach):
-    is_last = all(breach.steps(*ABSENCES, on=name) for name in breach.others)
-    return breach.what == "parted" and is_last and breach.steps("no-ndp", on=breach.node)
-
-
 @LIMITS.stated(DETAILS, "A client waits, and no speaker can stand in.")
 def no_speaker_can_stand_in(breach):
     """All speakers have restarted, and that of the owner is still missing."""

@@ -3,11 +3,13 @@
 `tests/simulation/stories/exceptions.txt` has an example of each, below the rule's name.
 """
 
+from ipaddress import IPv6Address
 from math import inf
 from typing import NamedTuple
 
 from tests.support.limits import Limits
 from tests.support.ownership.nodes import Network
+from tests.support.ownership.run import WARM_UP_S
 from tests.support.ownership.story import Story
 
 DETAILS = "protocols/failover.md"
@@ -20,6 +22,9 @@ CHECK_S = 10.0
 
 CONFIRM_S = 4.0
 """A speaker reports a fault of its own node once it has lasted 3 s, in the next round."""
+
+FIRST_HOST_S = 15.0
+"""From a speaker's start until its forwarding check has asked each known host."""
 
 ABSENCES = ("restart", "crash", "killall", "shutdown", "off")
 """The steps that end a speaker."""
@@ -82,7 +87,7 @@ class Breach(NamedTuple):
         kinds = ["no-rules", "no-forwarding", "killall"]
         kinds += () if self.setup.is_local else ("no-overlay",)
         kinds += DISCONNECTIONS if self.setup.has_second_card else ()
-        kinds += ("no-ndp",) if self.ip.version == 6 else ()
+        kinds += ("no-ndp",) if isinstance(self.ip, IPv6Address) else ()
         return self.steps(*kinds, on=node) if node else []
 
     def is_gone(self, node):
@@ -169,6 +174,15 @@ def the_node_has_not_passed_the_check(breach):
         for absence in absences
         if absence.end <= breach.at
     )
+
+
+@LIMITS.stated("forwarding.md", "if the node has never passed the check")
+def the_node_has_not_heard_a_host_yet(breach):
+    """A new speaker asks the other nodes first, which on isolated ports do not answer."""
+    starts = [-WARM_UP_S, *(step.end for step in breach.past(*ABSENCES, on=breach.node))]
+    cuts = (step for step in breach.drops(breach.node) if step.kind in DISCONNECTIONS)
+    is_early = any(start <= cut.at < start + FIRST_HOST_S for cut in cuts for start in starts)
+    return breach.is_outage and is_early and breach.setup.network is Network.ISOLATED
 
 
 @LIMITS.stated(DETAILS, "A node drops the traffic, and the forwarding check cannot prove it")

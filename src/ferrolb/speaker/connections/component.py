@@ -105,6 +105,7 @@ class Connections:
         )
         self._fault = NO_GOSSIP if members is None else ""  # lasts until the speaker ends
         self._buckets = 0
+        self._offered_interfaces: tuple[ForwardingInterface, ...] = ()
         self._facts = ConnectionFacts()
         self._logged: set[tuple[str, str]] = set()
         self.condition: Condition = self._carried.condition()
@@ -180,7 +181,11 @@ class Connections:
             if self._kernel.written is not None:
                 await self._kernel.apply((Passing(), self._kernel.written[1]))
             return
-        offer = Offer(buckets=buckets_of(self._carried.addresses), interfaces=interfaces)
+        # What a node offers without any link is the first thing that the others hear when the link
+        # returns. An offer without interfaces would let them reset its connections.
+        self._offered_interfaces = interfaces or self._offered_interfaces
+        buckets = buckets_of(self._carried.addresses)
+        offer = Offer(buckets=buckets, interfaces=self._offered_interfaces)
         passing = passing_for(
             self._shared.node,
             self._every_address(),

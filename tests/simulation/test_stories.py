@@ -69,6 +69,7 @@ def test_the_generated_stories_have_every_kind_of_event():
     assert kinds >= {*KINDS, *FILTERS} - {"filter"}
 
 
+@pytest.mark.manual
 @pytest.mark.parametrize("limit", ALL_LIMITS, ids=lambda each: each.name)
 def test_the_manual_states_a_limit(limit):
     assert limit.is_stated, f"docs/{limit.page} lacks: {limit.sentence}"

@@ -26,8 +26,14 @@ from tests.support.ownership.story import parse_story
 
 from ferrolb.decisions.election import Rules
 
-ALL_LIMITS = [*LIMITS, *ownership_pairs.LIMITS, *vip_pairs.OUTAGES]
-ALL_LIMITS += (*vip_pairs.DOUBLES, *vip_pairs.MOVES)
+ALL_LIMITS = [
+    *LIMITS,
+    *ownership_pairs.DOUBLES,
+    *ownership_pairs.MOVES,
+    *vip_pairs.OUTAGES,
+    *vip_pairs.DOUBLES,
+    *vip_pairs.MOVES,
+]
 
 
 @cache

@@ -179,7 +179,9 @@ def faults_of(case, *, report=None):
     world.run(1.0)
     if report:
         report(f"{case.setup}\nat {began:.3f}: {events}\n{before}", *world.moves, sep="\n")
-    faults = [*_faults_at_rest(world), *_moves_without_reason(world, before, struck)]
+    faults = [*_faults_at_rest(world)]
+    if not MOVES.excuse(case, struck):
+        faults += _moves_without_reason(world, before, struck)
     margin_s = ANSWER_S if len(events) == 1 else LATE_ANSWER_S
     if clients.longest_wait_s > case.setup.failover_s + margin_s:
         faults.append(f"an answer: a new client waited {clients.longest_wait_s} s")
@@ -187,7 +189,7 @@ def faults_of(case, *, report=None):
     faults += (
         f"one MAC address: {sorted(names)} answered for {ip} at {at:.3f}"
         for at, ip, names in clients.double_answers
-        if not LIMITS.excuse(DoubleAnswer(at, ip, world.moves, partitions, bool(struck)))
+        if not DOUBLES.excuse(DoubleAnswer(at, ip, world.moves, partitions, bool(struck)))
     )
     faults += (
         f"the budget: {node.name} sent {node.most_arp} ARP frames in a second"
@@ -210,20 +212,31 @@ class DoubleAnswer(NamedTuple):
     has_reason_to_move: bool
 
 
-LIMITS = Limits()
+DOUBLES = Limits()
+"""When two nodes may answer one request."""
+
+MOVES = Limits()
+"""When clients may be sent from one working node to another."""
 
 
-@LIMITS.stated(
+@DOUBLES.stated(
     "protocols/failover.md", "the owner keeps answering until the successor has announced"
 )
 def the_announcement_is_on_its_way(answer):
     return any(ip == answer.ip and abs(answer.at - at) < 0.005 for at, ip, _, _ in answer.moves)
 
 
-@LIMITS.stated("layer2.md", "In a network partition, one node on each side announces the address.")
+@DOUBLES.stated("layer2.md", "In a network partition, one node on each side announces the address.")
 def a_partition_hides_the_move(answer):
     is_parted = any(start < answer.at < end + RETURN_S for start, end in answer.partitions)
     return is_parted and answer.has_reason_to_move
+
+
+@MOVES.stated("protocols/failover.md", "The gossip is cut, and the switch hides the nodes' frames")
+def the_gossip_is_cut_and_the_switch_hides_frames(case, struck):
+    """Two nodes can then take an address that has to move."""
+    is_cut = any(name == "gossip fails" for _, name, _ in case.events)
+    return is_cut and struck and case.setup.network is not Network.PLAIN
 
 
 def _fails_back(setup):

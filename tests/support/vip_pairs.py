@@ -1,5 +1,6 @@
 """Every pair of events for `ferrolb vip`: one node has the address, and it moves for a reason."""
 
+from math import inf
 from typing import NamedTuple
 
 from tests.support import ownership_pairs
@@ -72,14 +73,16 @@ def faults_of(case, *, report=None):
             case.setup, [(at, name, node.name) for at, name, node in events], *world.moves, sep="\n"
         )
     on_owner = [name for _, name, node in events if node is owner]
-    pair = Pair(world, {name for _, name, _ in events}, on_owner, longest_outage_s)
+    pair = Pair(world, {name for _, name, _ in events}, on_owner, longest_outage_s, _delay_s(case))
     faults = []
     if longest_outage_s > case.setup.failover_s + MARGIN_S and not OUTAGES.excuse(pair):
         faults.append(f"in time: no node has the address for {longest_outage_s:.1f} s")
     if world.doubles and not DOUBLES.excuse(pair):
         faults.append(f"never both: {world.doubles}")
-    if [node.name for node in world.holders] != [world.cache[VIP]]:
-        faults.append(f"at rest: {[node.name for node in world.holders]} have the address")
+    holders = [node.name for node in world.holders]
+    is_known = holders == [world.cache[VIP]] or the_former_owner_has_missed_the_takeover(pair)
+    if len(holders) != 1 or not is_known:
+        faults.append(f"at rest: {holders} have the address")
     if (world.moves or gap_s) and not (_is_reason_to_move(on_owner) or MOVES.excuse(pair)):
         faults.append(f"it stays: {world.moves}, away for {gap_s:.1f} s")
     return faults
@@ -94,6 +97,13 @@ def _is_unserved(world):
     return any(other.is_reachable and not other.paused for other in started)
 
 
+def _delay_s(case):
+    """Return from the start of a long absence to the end of a short event beside it."""
+    starts = [at for at, name, _ in case.events if VIP_EVENTS[name].seconds > LIFETIME_S]
+    ends = [at + s for at, name, _ in case.events if (s := VIP_EVENTS[name].seconds) < LIFETIME_S]
+    return max(0.0, max(ends, default=0.0) - min(starts, default=inf))
+
+
 def _is_reason_to_move(on_owner):
     is_one_long_silence = on_owner == ["short silence"] * 2
     return is_one_long_silence or any(VIP_EVENTS[name].moves for name in on_owner)
@@ -106,6 +116,8 @@ class Pair(NamedTuple):
     events: set
     on_owner: list
     outage_s: float
+    delay_s: float
+    """As in a story, a deadline counts from the last change."""
 
 
 OUTAGES = Limits()
@@ -122,12 +134,19 @@ _BLIND_START = "If `vip` now starts on n2, it sees the address as free and may t
 
 @OUTAGES.stated("vip.md", "the address expires, and another node takes over 2 s later")
 def the_address_of_an_absent_program_expires(pair):
-    return "long crash" in pair.events and pair.outage_s < 2 + MARGIN_S
+    return "long crash" in pair.events and pair.outage_s < pair.delay_s + 2 + MARGIN_S
 
 
 @OUTAGES.stated("vip.md", "If `vip` hangs, the takeover needs up to 20 s in total.")
 def the_address_of_a_hanging_program_expires(pair):
-    return "long pause" in pair.events and pair.outage_s < 20 - LIFETIME_S
+    return "long pause" in pair.events and pair.outage_s < pair.delay_s + 20 - LIFETIME_S
+
+
+@OUTAGES.stated("protocols/failover.md", "The only successor dies while the former owner is cut")
+def the_former_owner_has_missed_the_takeover(pair):
+    is_cut_off = not PARTING.isdisjoint(pair.on_owner)
+    has_died = not pair.events.difference(pair.on_owner).isdisjoint({"reboot", "shutdown"})
+    return len(pair.world.nodes) == 2 and is_cut_off and has_died
 
 
 @MOVES.stated("vip.md", _BLIND_START)

@@ -27,7 +27,6 @@ from tests.support.lab_faults import (
     SAMPLE,
     VLAN,
     Fault,
-    Part,
     Repair,
     possible_pairs,
 )
@@ -69,7 +68,7 @@ TRIALS = [*ALONE, *PAIRS, *SOUND, *AS_INTENDED]
 
 def rounds(wanted: list[Trial]) -> Iterator[tuple[list[Trial], bool]]:
     """Yield the trials that run together, and whether nodes fail afterwards."""
-    exclusive = [one for one in wanted if any(each.part is Part.CLUSTER for each in one.faults)]
+    exclusive = [one for one in wanted if any(each.reaches_others for each in one.faults)]
     intended = [one for one in wanted if one in AS_INTENDED]
     others = [one for one in wanted if one not in exclusive + intended]
     for has_cards in (False, True):

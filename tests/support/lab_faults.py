@@ -56,6 +56,11 @@ class Fault(Change):
     """The finding outlasts the fault on purpose."""
 
     @property
+    def reaches_others(self) -> bool:
+        """Whether it affects other tenants, or what `explain` says of them."""
+        return self.part is Part.CLUSTER or not self.has_bystander
+
+    @property
     def is_only_in_objects(self) -> bool:
         """Whether it can be tried without a kernel, a router or a service proxy."""
         if self.part is Part.CLUSTER:
@@ -714,6 +719,7 @@ FAULTS: Final = (
         "the nodes do not forward from the second card",
         "noForwarding",
         given=(*IN_VLAN, VIA_OTHER_NODE),
+        has_bystander=False,  # a node that does not serve puts all its Services in doubt
         inject=on_nodes("echo 0 > /proc/sys/net/ipv4/conf/$card/forwarding"),
         undo=on_nodes("echo 1 > /proc/sys/net/ipv4/conf/$card/forwarding"),
     ),

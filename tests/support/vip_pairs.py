@@ -43,7 +43,8 @@ VIP_EVENTS = {name: event for name, event in EVENTS.items() if name != "maintena
     "shutdown": Event(_shut_down, 10.0, moves=True),
 }
 LONG_ABSENCES = {"shutdown", "long crash", "long pause"}
-PARTING = {"gossip fails", "long silence", "cable, then a port that blocks"}
+CUTS = {"long silence", "cable, then a port that blocks"}
+PARTING = {"gossip fails", *CUTS}
 
 
 def case_at(seed):
@@ -73,7 +74,8 @@ def faults_of(case, *, report=None):
             case.setup, [(at, name, node.name) for at, name, node in events], *world.moves, sep="\n"
         )
     on_owner = [name for _, name, node in events if node is owner]
-    pair = Pair(world, {name for _, name, _ in events}, on_owner, longest_outage_s, _delay_s(case))
+    on_others = [name for _, name, node in events if node is not owner]
+    pair = Pair(world, on_owner, on_others, longest_outage_s, _delay_s(case))
     faults = []
     if longest_outage_s > case.setup.failover_s + MARGIN_S and not OUTAGES.excuse(pair):
         faults.append(f"in time: no node has the address for {longest_outage_s:.1f} s")
@@ -113,11 +115,15 @@ class Pair(NamedTuple):
     """Two events that have been played."""
 
     world: VipWorld
-    events: set
     on_owner: list
+    on_others: list
     outage_s: float
     delay_s: float
     """As in a story, a deadline counts from the last change."""
+
+    @property
+    def events(self):
+        return {*self.on_owner, *self.on_others}
 
 
 OUTAGES = Limits()
@@ -144,8 +150,8 @@ def the_address_of_a_hanging_program_expires(pair):
 
 @OUTAGES.stated("protocols/failover.md", "The only successor dies while the former owner is cut")
 def the_former_owner_has_missed_the_takeover(pair):
-    is_cut_off = not PARTING.isdisjoint(pair.on_owner)
-    has_died = not pair.events.difference(pair.on_owner).isdisjoint({"reboot", "shutdown"})
+    is_cut_off = not CUTS.isdisjoint(pair.on_owner)
+    has_died = not {*CUTS, "reboot", "shutdown"}.isdisjoint(pair.on_others)
     return len(pair.world.nodes) == 2 and is_cut_off and has_died
 
 

@@ -175,6 +175,13 @@ def no_stand_in_after_all_have_restarted(breach, world):
     )
 
 
+@LIMITS.stated("protocols/failover.md", "The address moves if the client broadcasts six requests")
+def a_client_keeps_asking(breach, world):
+    """No stand-in answers for a node that has no interface in the clients' network."""
+    is_move = breach.fault is Fault.NEEDLESS_MOVE and breach.workload.app.way is Way.LAYER2
+    return is_move and breach.nodes <= set(world.story.unreachable)
+
+
 @LIMITS.stated("bgp.md", "| the speaker crashes | stay, except with [BFD](bfd.md) |")
 def crash_with_bfd(breach, world):
     is_withdrawal = breach.fault is Fault.NEEDLESS_MOVE and breach.workload.app.way is Way.BGP

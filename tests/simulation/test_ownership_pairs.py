@@ -119,7 +119,10 @@ def frames_are_not_counted(patch):
 def test_an_old_fault_is_detected(monkeypatch, fault, event, invariant):
     fault(monkeypatch)
     setups = (Setup(nodes=2, annotation="failback=never", seed=seed) for seed in range(8))
-    setups = (*setups, *(Setup(nodes=2, network=n, seed=s) for n in Network for s in range(8)))
+    returning = (
+        Setup(nodes=2, is_local=False, network=n, seed=s) for n in Network for s in range(8)
+    )
+    setups = (*setups, *returning)
     cases = (Case(setup, ((0.0, event, role),)) for setup in setups for role in (0, 1))
     assert any(found.startswith(invariant) for case in cases for found in faults_of(case))
 

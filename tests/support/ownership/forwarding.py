@@ -2,10 +2,12 @@
 
 from tests.support.ownership.nodes import WAY_S, Network
 
-from ferrolb.decisions.election import PROTOCOL, Rules
+from ferrolb.decisions.election import Rules
 from ferrolb.decisions.forwarding import ROUND_S, ForwardingCheck, HostQuery, Peer, Sign, Target
 from ferrolb.model import FaultCause
 from ferrolb.protocols.syn import Reply
+
+FIRST_WITH_PROBATION = 6
 
 
 class Forwarding:
@@ -19,7 +21,7 @@ class Forwarding:
             is_restarting=process.machine.nodes.is_restarting,
         )
         self.findings = self._check.findings
-        self._has_probation = process.node.protocol == PROTOCOL
+        self._has_probation = process.node.protocol >= FIRST_WITH_PROBATION
         self.heard = set()
         """The hosts that have answered ARP in this round."""
 
@@ -29,7 +31,7 @@ class Forwarding:
             name: Peer(
                 facts[name].interfaces if name in facts and not facts[name].is_returning else (),
                 process.findings[name],
-                judges_probation=member.protocol == PROTOCOL,
+                judges_probation=member.protocol >= FIRST_WITH_PROBATION,
             )
             for name, member in process.members.items()
             if name != self._node.name

@@ -67,6 +67,7 @@ def slices(*per_slice):
             json.dumps(
                 {
                     "metadata": {"name": f"web-{number}", "namespace": "default"},
+                    "ports": [{"port": 8080}],
                     "endpoints": [{"nodeName": n, "conditions": c} for n, c in pairs],
                 }
             ).encode()

@@ -45,6 +45,7 @@ def endpoints(name, *nodes):
     return {
         "kind": "EndpointSlice",
         "metadata": {"namespace": "default", "name": name, "labels": labels},
+        "ports": [{"port": 8080}],
         "endpoints": [{"nodeName": one} for one in nodes],
     }
 

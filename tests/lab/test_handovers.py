@@ -9,7 +9,7 @@ from ipaddress import ip_address
 from pathlib import Path
 
 import pytest
-from tests.support.cluster import pool, service, wait_until, with_failback
+from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import FAILOVER_S, LabCluster, lab_options
 from tests.support.repetitions import IS_LONG
 
@@ -38,7 +38,7 @@ def serving(folder, **options):
             add_pod(up, node)
         ports = ({"port": 80, "targetPort": 8080},)
         web = service("web", ports=ports, selector={"app": "web"}, externalTrafficPolicy="Local")
-        up.apply(pool("main", f"{IP}/32"), with_failback(), web)
+        up.apply(pool("main", f"{IP}/32"), advertisement(), web)
         wait_until("all speakers are ready", lambda: all(is_ready(up, node) for node in NODES))
         up.wait_status("web", FIRST)
         yield up

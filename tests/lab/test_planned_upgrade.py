@@ -2,6 +2,7 @@
 
 import subprocess
 import time
+from contextlib import contextmanager
 from ipaddress import ip_address
 
 import pytest
@@ -46,37 +47,67 @@ def assert_never_answered_twice(judge, since):
         assert not [span for span in spans if len(span.nodes) > 1 and span.questions > 1], ip
 
 
-def test_one_node_answers_through_an_upgrade_the_new_flag_and_a_rollback(tmp_path):
-    older = command_of("0.9.0", tmp_path)
-    chosen = tmp_path / "command"
-    chosen.write_text(older)
-    command = ("sh", "-c", f'exec $(cat {chosen}) "$@"', "speaker")
-    with Lab.up(lab_options(name="planned", root=tmp_path, speaker_command=command)) as lab:
-        cluster = LabCluster(folder=tmp_path, kubeconfig=lab.kubeconfig, lab=lab)
-        judge = PatientJudge(lab, interval_s=0.1)
-        judge.permit((LOCAL, CLUSTER))
-        serve(cluster)
+class Upgrades:
+    """A lab that starts with the speakers of a release, and whose judge sees every answer."""
+
+    def __init__(self, lab, folder):
+        self.cluster = LabCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
+        self._chosen = folder / "command"
+        self.older = self._chosen.read_text()
+        self.judge = PatientJudge(lab, interval_s=0.1)
+        self.judge.permit((LOCAL, CLUSTER))
+        serve(self.cluster)
         for ip in (LOCAL, CLUSTER):
-            judge.expect(ip)
+            self.judge.expect(ip)
+
+    def roll_out(self, speaker, *nodes, owners):
+        cluster = self.cluster
+        self._chosen.write_text(speaker)
+        for node in nodes or NODES:
+            self.judge.fault("restart", node)
+            wait_until(f"{node} is ready", lambda node=node: is_ready(cluster, node))
+            cluster.wait_members()
+            for ip in (LOCAL, CLUSTER):
+                assert cluster.curl(str(ip))
+        for ip, owner in owners.items():
+            cluster.wait_owner(str(ip), among={owner})
+
+    def put_n1_into_maintenance_for_a_moment(self):
+        self.cluster.kubectl("annotate", "node", "n1", "ferrolb.io/maintenance=true")
+        for ip in (LOCAL, CLUSTER):
+            self.cluster.wait_owner(str(ip), among={"n2"})
+        self.cluster.kubectl("annotate", "node", "n1", "ferrolb.io/maintenance-")
+        self.cluster.wait_owner(str(CLUSTER), among={"n1"})
+
+
+@contextmanager
+def upgrades_from(release, folder):
+    chosen = folder / "command"
+    chosen.write_text(command_of(release, folder))
+    command = ("sh", "-c", f'exec $(cat {chosen}) "$@"', "speaker")
+    with Lab.up(lab_options(name="planned", root=folder, speaker_command=command)) as lab:
+        upgrades = Upgrades(lab, folder)
         began = time.monotonic()
+        yield upgrades
+        assert_never_answered_twice(upgrades.judge, began)
+        assert_kept(upgrades.judge)
+        assert not any(upgrades.judge.lost_questions(ip, began) for ip in (LOCAL, CLUSTER))
 
-        def roll_out(speaker, *, owners):
-            chosen.write_text(speaker)
-            for node in NODES:
-                judge.fault("restart", node)
-                wait_until(f"{node} is ready", lambda node=node: is_ready(cluster, node))
-                cluster.wait_members()
-                for ip in (LOCAL, CLUSTER):
-                    assert cluster.curl(str(ip))
-            for ip, owner in owners.items():
-                cluster.wait_owner(str(ip), among={owner})
 
-        cluster.kubectl("cordon", "n1")
-        roll_out(OURS, owners={LOCAL: "n1", CLUSTER: "n1"})
-        # a speaker that stops on a cordoned node hands over, and `Local` no longer fails back
-        roll_out(f"{OURS} --cordon-is-maintenance", owners={LOCAL: "n2", CLUSTER: "n2"})
-        roll_out(older, owners={LOCAL: "n1", CLUSTER: "n1"})
+def test_one_node_answers_through_an_upgrade_the_new_flag_and_a_rollback(tmp_path):
+    with upgrades_from("0.9.0", tmp_path) as lab:
+        lab.cluster.kubectl("cordon", "n1")
+        lab.roll_out(OURS, owners={LOCAL: "n1", CLUSTER: "n1"})
+        # a speaker that stops on a cordoned node hands over, and a cordon ranks that node lower
+        lab.roll_out(f"{OURS} --cordon-is-maintenance", owners={CLUSTER: "n2"})
+        lab.roll_out(lab.older, owners={LOCAL: "n1", CLUSTER: "n1"})
 
-        assert_never_answered_twice(judge, began)
-        assert_kept(judge)
-        assert not any(judge.lost_questions(ip, began) for ip in (LOCAL, CLUSTER))
+
+def test_a_local_address_returns_once_the_last_speaker_of_0_10_is_gone(tmp_path):
+    with upgrades_from("0.10.0", tmp_path) as lab:
+        lab.put_n1_into_maintenance_for_a_moment()
+        lab.roll_out(OURS, "n1", "n2", owners={LOCAL: "n2", CLUSTER: "n1"})
+        lab.roll_out(OURS, "n3", owners={LOCAL: "n1", CLUSTER: "n1"})
+        lab.roll_out(lab.older, "n3", owners={LOCAL: "n1", CLUSTER: "n1"})
+        lab.put_n1_into_maintenance_for_a_moment()
+        lab.roll_out(lab.older, "n2", "n1", owners={LOCAL: "n2", CLUSTER: "n1"})

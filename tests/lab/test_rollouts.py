@@ -18,7 +18,7 @@ OWN = "10.99.0.11"  # n1's, and n2 wins its election
 def cluster(tmp_path_factory):
     with running(tmp_path_factory.mktemp("lab"), nodes=2) as up:
         local = web("web", IP, app=None, externalTrafficPolicy="Local")
-        up.apply(pool("main", f"{IP}/32", f"{OWN}/32"), with_failback(), local)
+        up.apply(pool("main", f"{IP}/32", f"{OWN}/32"), local)
         up.wait_members()
         yield up
 
@@ -49,11 +49,12 @@ def served_from(cluster, pod):
 
 def test_an_address_stays_with_its_pods_until_the_last_refuses(cluster):
     old, new, better = pods(cluster, old="n2", new="n2", better="n1")
+    cluster.apply(with_failback("never"))
     set_endpoints(cluster, old)
     served_from(cluster, old)
     with holding(cluster.lab, IP, 5) as held:
         set_endpoints(cluster, better, ending=[old])
-        time.sleep(NOTICE_S)  # a failback would come by then
+        time.sleep(NOTICE_S)  # a handover would come by then
         set_endpoints(cluster, better, new, ending=[old])
         served_from(cluster, new)
         set_endpoints(cluster, better, new)
@@ -66,6 +67,7 @@ def test_an_address_stays_with_its_pods_until_the_last_refuses(cluster):
 
 def test_an_address_waits_for_the_health_port_but_not_for_ever(cluster):
     first, second = pods(cluster, first="n2", second="n1")
+    cluster.apply(with_failback("immediate"))
     set_endpoints(cluster, first)
     served_from(cluster, first)
     port = cluster.get("service", "web")["spec"]["healthCheckNodePort"]

@@ -116,6 +116,12 @@ def pods(*nodes, of="web", terminating=()):
     )
 
 
+def portless_pods(*nodes, of="web"):
+    """Kubernetes lists Pods that lack the named `targetPort` in a slice without ports."""
+    [fields] = pods(*nodes, of=of).values()
+    return {f"EndpointSlice default/{of}-portless": fields | {"ports": []}}
+
+
 def service(name, *, port=80, **fields):
     usual = {
         "type": "LoadBalancer",

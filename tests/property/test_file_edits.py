@@ -194,7 +194,12 @@ def plural(kind):
 def endpoints(name):
     labels = {"kubernetes.io/service-name": name}
     metadata = {"namespace": "default", "name": name, "labels": labels}
-    return {"kind": "EndpointSlice", "metadata": metadata, "endpoints": [{"nodeName": "n1"}]}
+    return {
+        "kind": "EndpointSlice",
+        "metadata": metadata,
+        "ports": [{"port": 8080}],
+        "endpoints": [{"nodeName": "n1"}],
+    }
 
 
 async def edit_repeatedly(seed):

@@ -152,6 +152,7 @@ class Author(Random):
                 "name": key[1],
                 "labels": {"kubernetes.io/service-name": key[1]},
             },
+            "ports": [{"port": 8080}],
             "endpoints": [
                 {"nodeName": name, "conditions": self.choices(states, [8, 1, 2])[0]}
                 for name in self.sample(self.nodes, self.randint(1, len(self.nodes)))

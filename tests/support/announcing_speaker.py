@@ -137,6 +137,7 @@ class AnnouncingSpeaker:
                             "resourceVersion": str(self._version),
                             "labels": {"kubernetes.io/service-name": KEY.name},
                         },
+                        "ports": [{"port": 8080}],
                         "endpoints": [{"nodeName": NODE, "conditions": {"ready": ready}}],
                     }
                 ).encode()

@@ -310,8 +310,8 @@ def advertisement(name: str = "everything", **spec: Any) -> dict[str, Any]:
     }
 
 
-def with_failback(value: str = "immediate") -> dict[str, Any]:
-    """Return an L2Advertisement by which even a `Local` address returns to the hash's node."""
+def with_failback(value: str) -> dict[str, Any]:
+    """Return an L2Advertisement with this `ferrolb.io/failback`."""
     layer2 = advertisement()
     layer2["metadata"]["annotations"] = {"ferrolb.io/failback": value}
     return layer2

@@ -43,6 +43,7 @@ def served(name, *, homes=("other",), **spec):
     endpoints = {
         "kind": "EndpointSlice",
         "metadata": {"namespace": "default", "name": name, "labels": labels},
+        "ports": [{"port": 8080}],
         "endpoints": [{"nodeName": home} for home in homes],
     }
     return service(name, ipFamilyPolicy="SingleStack", **spec), endpoints

@@ -134,6 +134,7 @@ class Night(MemoryCluster):
                 "kind": "EndpointSlice",
                 "metadata": {"namespace": "shop", "name": name, "labels": labels},
                 "addressType": "IPv4",
+                "ports": [{"port": 8080}],
                 "endpoints": [{"addresses": ["10.244.0.1"], "nodeName": one} for one in nodes],
             }
         )

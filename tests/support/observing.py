@@ -44,13 +44,14 @@ def served(name, *ips, asks=None, mark="a", **spec):
     return {**found, "status": {"loadBalancer": {"ingress": [{"ip": ip} for ip in ips]}}}
 
 
-def endpoints(name, *ready, terminating=()):
+def endpoints(name, *ready, terminating=(), protocol="TCP"):
     conditions = {on: {"ready": True} for on in ready}
     conditions |= {on: {"ready": False, "serving": True, "terminating": True} for on in terminating}
     labels = {"kubernetes.io/service-name": name}
     return {
         "kind": "EndpointSlice",
         "metadata": {"name": name, "namespace": "default", "labels": labels},
+        "ports": [{"port": 8080, "protocol": protocol}],
         "endpoints": [
             {"addresses": ["10.244.0.1"], "nodeName": on, "conditions": one}
             for on, one in conditions.items()

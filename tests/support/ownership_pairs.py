@@ -240,7 +240,7 @@ def the_gossip_is_cut_and_the_switch_hides_frames(case, struck):
 
 
 def _fails_back(setup):
-    return setup.annotation == "failback=2s" or (setup.annotation == "none" and not setup.is_local)
+    return setup.annotation in {"none", "failback=2s"}
 
 
 def _faults_at_rest(world):

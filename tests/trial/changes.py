@@ -95,6 +95,7 @@ def endpoints(key, **states):
     patch = {
         "metadata": {"labels": {"kubernetes.io/service-name": key.partition("/")[2]}},
         "addressType": "IPv4",
+        "ports": [{"port": 8080}],
         "endpoints": [
             {"addresses": [f"10.244.{at[1]}.250"], "nodeName": at, "conditions": CONDITIONS[state]}
             for at, state in states.items()

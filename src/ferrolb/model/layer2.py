@@ -92,7 +92,7 @@ class Endpoints:
     """The usable endpoints of one Service, from all its EndpointSlices and IP families.
 
     An endpoint is usable if its condition `ready` is true or unset, or if `serving` is true, as for
-    a Pod that is draining.
+    a Pod that is draining. Its slice must have a port, or service proxies skip it.
     """
 
     has_usable: bool = False
@@ -117,6 +117,13 @@ class Endpoints:
     """Set if these stand for the endpoints of several Services that share an address."""
     is_partly_terminating: bool = False
     """Whether a node is `terminating` for only some of the Services that share the address."""
+    as_listed: Endpoints | None = None
+    """The same with the endpoints of slices without ports, as MetalLB counts; None if none has."""
+
+    @property
+    def portless(self) -> frozenset[NodeName]:
+        """The nodes whose Pods would be usable if they had one of the Service's target ports."""
+        return frozenset() if self.as_listed is None else self.as_listed.nodes - self.nodes
 
     @property
     def ready(self) -> frozenset[NodeName]:

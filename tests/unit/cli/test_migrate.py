@@ -55,7 +55,14 @@ class Saved:
         self.add(service(name, **fields) | {"status": status})
         meta = {"namespace": "default", "labels": {"kubernetes.io/service-name": name}}
         endpoints = [{"addresses": ["10.1.0.1"], "nodeName": "n1"}]
-        return self.make("discovery.k8s.io/v1", "EndpointSlice", name, meta, endpoints=endpoints)
+        return self.make(
+            "discovery.k8s.io/v1",
+            "EndpointSlice",
+            name,
+            meta,
+            ports=[{"port": 8080}],
+            endpoints=endpoints,
+        )
 
     def workload(self, program="speaker"):
         return self.objects[WORKLOADS[program]]

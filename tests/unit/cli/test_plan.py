@@ -46,6 +46,7 @@ def served(name, ip, **spec):
             "name": name,
             "labels": {"kubernetes.io/service-name": name},
         },
+        "ports": [{"port": 8080}],
         "endpoints": [{"nodeName": "n1"}],
     }
 

@@ -36,7 +36,7 @@ def _in_memory(monkeypatch):
 def endpoints(name="web", on="n1"):
     labels = {"kubernetes.io/service-name": name}
     metadata = {"namespace": "default", "name": name, "labels": labels}
-    content = {"addressType": "IPv4", "endpoints": [{"nodeName": on}]}
+    content = {"addressType": "IPv4", "ports": [{"port": 8080}], "endpoints": [{"nodeName": on}]}
     return {"kind": "EndpointSlice", "metadata": metadata, **content}
 
 

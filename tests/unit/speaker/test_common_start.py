@@ -67,6 +67,7 @@ def endpoints_of(name):
     return {
         "kind": "EndpointSlice",
         "metadata": {"namespace": "default", "name": name, "labels": labels},
+        "ports": [{"port": 8080}],
         "endpoints": [{"nodeName": "other"}],
     }
 

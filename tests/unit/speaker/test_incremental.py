@@ -74,7 +74,9 @@ class Author(Random):
         labels = {"kubernetes.io/service-name": name}
         metadata = {"namespace": "default", "name": name, "labels": labels}
         some = [{"nodeName": one} for one in self.sample(NODES, self.randint(0, 4))]
-        self.api.put("endpointslices", {"metadata": metadata, "endpoints": some})
+        self.api.put(
+            "endpointslices", {"metadata": metadata, "ports": [{"port": 8080}], "endpoints": some}
+        )
 
     def node(self, name):
         labels = {key: "x" for key in KEYS if self.random() < 0.6}

@@ -1,6 +1,7 @@
 """Cordons, new replicas and terminating Pods under whole speakers, on layer 2 and with BGP."""
 
 import asyncio
+import zipfile
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime
 from functools import wraps
@@ -15,12 +16,15 @@ from tests.support.observing import endpoints
 from tests.support.routing import bgp_ad, peer_object
 
 from ferrolb.decisions.election import elect
-from ferrolb.diagnostics.collect import ApiSource, Explainer, Intent, Survey, read_change
+from ferrolb.diagnostics.collect import ApiSource, Explainer, Intent, Survey, gather, read_change
+from ferrolb.diagnostics.collect.archive import Archive
+from ferrolb.diagnostics.collect.archived import ArchiveSource
 from ferrolb.diagnostics.collect.checking import read_everything
 from ferrolb.diagnostics.explain import cluster_status
 from ferrolb.diagnostics.plan import answer_plan
 from ferrolb.diagnostics.report import render_text
 from ferrolb.model import ServiceKey, parse_address
+from ferrolb.protocols.bgp import State
 from ferrolb.speaker.options import CheckMode, FailoverProfile
 
 NODES = ("n1", "n2", "n3")
@@ -55,7 +59,7 @@ def in_virtual_time(test):
 
 
 def text_of(answer):
-    return "\n".join(render_text(answer))
+    return "\n".join(render_text(answer, is_wide=True))
 
 
 class Cluster(MemoryCluster):
@@ -216,22 +220,15 @@ async def test_the_commands_know_that_a_cordon_is_maintenance():
 
 
 @in_virtual_time
-async def test_a_new_replica_takes_a_local_address_only_when_the_owner_has_no_pod():
-    async with started() as cluster:
-        await cluster.add("Local", "n2")
-        assert "stays" not in await cluster.explain()
-        assert await cluster.pods("n1", "n2") == "n2"
-        assert await cluster.pods("n1") == "n1"
-
-
-@in_virtual_time
 async def test_the_advice_of_explain_returns_a_local_address_also_after_a_rollout():
-    async with started() as cluster:
+    async with started(with_failback("never")) as cluster:
         await cluster.add("Local", "n2", "n3")
+        assert "stays" not in await cluster.explain()
         await cluster.pods("n1", "n2", terminating=["n3"])
+        assert "n1 ranks first: a terminating Pod still serves" in await cluster.explain()
         await cluster.pods("n1", "n2")
         said = await cluster.explain()
-        assert "on n2, although n1 ranks first: with the policy Local" in said
+        assert "on n2, although n1 ranks first: the failback is never" in said
         assert "set ferrolb.io/failback=immediate" in said
         assert await cluster.change(with_failback("immediate")) == "n1"
 
@@ -239,15 +236,15 @@ async def test_the_advice_of_explain_returns_a_local_address_also_after_a_rollou
 @pytest.mark.parametrize(
     ("layer2", "profile"),
     [
-        (with_failback("immediate"), FailoverProfile.FAST),
+        (advertisement(), FailoverProfile.FAST),
         (with_failback("1s"), FailoverProfile.FAST),
         (advertisement(preferredNodeSelectors=PREFERRED), FailoverProfile.FAST),
         (advertisement(), FailoverProfile.METALLB),
     ],
-    ids=["immediate", "delayed", "preferred", "MetalLB's profile"],
+    ids=["default", "delayed", "preferred", "MetalLB's profile"],
 )
 @in_virtual_time
-async def test_a_local_address_fails_back_on_request_but_not_from_a_draining_pod(layer2, profile):
+async def test_a_local_address_fails_back_but_not_from_a_draining_pod(layer2, profile):
     async with started(layer2, profile=profile) as cluster:
         await cluster.add("Local", "n2")
         assert await cluster.pods("n1", "n2") == "n1"
@@ -255,11 +252,57 @@ async def test_a_local_address_fails_back_on_request_but_not_from_a_draining_pod
 
 
 @in_virtual_time
-async def test_a_local_address_fails_back_beside_older_speakers(monkeypatch):
-    monkeypatch.setattr("ferrolb.speaker.members.metadata.PROTOCOL", 5)
+async def test_explain_names_older_speakers_as_the_reason_why_an_address_stays(monkeypatch):
+    monkeypatch.setattr("ferrolb.speaker.members.metadata.PROTOCOL", 6)
     async with started() as cluster:
         await cluster.add("Local", "n2")
-        assert await cluster.pods("n1", "n2") == "n1"
+        assert await cluster.pods("n1", "n2") == "n2"
+        said = await cluster.explain()
+        assert "n1 ranks first: a speaker is older than 0.11" in said
+        assert "upgrade all speakers" in said
+
+
+@in_virtual_time
+async def test_explain_follows_a_route_while_its_pod_drains(monkeypatch):
+    async def refuse(*_, **__):
+        return False
+
+    monkeypatch.setattr("ferrolb.protocols.bgp.Peer.state", State.ESTABLISHED)
+    async with started(bgp_ad(), peer_object()) as cluster:
+        await cluster.add("Local", "n1", "n2")
+        await cluster.pods("n2", terminating=["n1"])
+        assert "on n1, until the terminating Pods there refuse" in await cluster.explain()
+        monkeypatch.setattr("ferrolb.speaker.forwarding.rollouts.is_listening", refuse)
+        said = await cluster.explain()
+        assert cluster.routing() == {"n2"}
+        assert "are terminating, and the route has gone" in said
+        assert "until the terminating Pods" not in said
+
+
+@in_virtual_time
+async def test_explain_names_a_pod_without_the_port():
+    async with started(bgp_ad(), peer_object()) as cluster:
+        await cluster.add("Local", "n2")
+        worker = merge(endpoints("web", "n1"), {"metadata": {"name": "worker"}, "ports": []})
+        assert await cluster.change(worker) == "n2"
+        assert "has none of its target ports" in await cluster.explain()
+        cluster.apply(endpoints("web"))
+        assert "its EndpointSlices have no port" in await cluster.explain()
+        assert "its EndpointSlices have no port" in await cluster.status()
+
+
+@in_virtual_time
+async def test_an_archive_of_0_8_has_endpoints_although_it_omits_their_ports(monkeypatch, tmp_path):
+    path = tmp_path / "report.zip"
+    monkeypatch.setattr("ferrolb.__version__", "0.8.0")
+    async with started() as cluster:
+        await cluster.add("Local", "n2")
+        await cluster.survey()
+        del cluster.api.objects["endpointslices"]["default", "web"]["ports"]
+        with zipfile.ZipFile(path, "w") as packed:
+            await gather(cluster.api, packed, lb_namespace="", log_params={}, scratch=tmp_path)
+        explainer = Explainer(Survey(ArchiveSource(Archive(path))))
+        assert "by n2 on eth0" in text_of(await explainer.service(ServiceKey("default", "web")))
 
 
 # Services that share an address

@@ -101,6 +101,7 @@ class SpeakerCluster:
     def endpoint(self, node: NodeName, name: str = "web", **conditions: bool) -> None:
         raw = {
             "metadata": self._meta(name, labels={"kubernetes.io/service-name": name}),
+            "ports": [{"port": 8080}],
             "endpoints": [{"nodeName": node, "conditions": conditions}],
         }
         self.slices.put(decode_endpoint_slice(json.dumps(raw).encode()))

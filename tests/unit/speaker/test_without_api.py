@@ -5,9 +5,10 @@ from unittest.mock import Mock
 
 import pytest
 
+from ferrolb.decisions.announce import RECONNECTING_S
 from ferrolb.decisions.election import MARK, PROTOCOL, Report, with_report
 from ferrolb.platform.telemetry import new_registry
-from ferrolb.speaker.facts.without_api import PATIENCE_S, SpeakersWithoutApi
+from ferrolb.speaker.facts.without_api import SpeakersWithoutApi
 
 WELL = with_report(MARK, Report(protocol=PROTOCOL))
 CUT_OFF = with_report(MARK, Report(protocol=PROTOCOL, has_api=False))
@@ -38,7 +39,7 @@ class Speaker:
 
 def test_the_warning_begins_late_and_ends_at_once():
     speaker = Speaker(n3=CUT_OFF, without_a_node=CUT_OFF)
-    assert (speaker.after(PATIENCE_S - 1), speaker.reasons) == ((), [])
+    assert (speaker.after(RECONNECTING_S - 1), speaker.reasons) == ((), [])
     assert (speaker.after(1), speaker.reasons) == (("n3",), ["speakerLacksAPI"])
     speaker.members.of_working_peers["n3"] = WELL
     assert (speaker.after(0), speaker.reasons) == ((), [])
@@ -46,7 +47,7 @@ def test_the_warning_begins_late_and_ends_at_once():
 
 @pytest.mark.parametrize(("n1", "reported"), [(WELL, ()), (CUT_OFF, ("n1", "n3")), (b"", ("n3",))])
 def test_only_the_first_speaker_that_can_report_does(n1, reported):
-    assert Speaker(n1=n1, n3=CUT_OFF).after(PATIENCE_S) == reported
+    assert Speaker(n1=n1, n3=CUT_OFF).after(RECONNECTING_S) == reported
 
 
 def test_an_outage_of_the_api_server_itself_is_not_blamed_on_the_last_to_return():

@@ -112,6 +112,14 @@ class RouteContest(NamedTuple):
             now=now,
         )
 
+    def as_reported(self) -> RouteContest:
+        """Return the contest for a caller that cannot ask terminating Pods whether they refuse.
+
+        They are taken to refuse where a speaker has withdrawn its routes.
+        """
+        refusing = self.endpoints.terminating - self.announcers
+        return self._replace(endpoints=replace(self.endpoints, refusing=refusing))
+
     def may_give_way(self, node: NodeName) -> bool:
         """Return whether `node` would leave its routes to healthier nodes, if there are any."""
         return is_giving_way(self.service, self.endpoints, self.view, node=node)

@@ -41,6 +41,15 @@ class RouterLinks(NamedTuple):
     sessions: Sessions = MappingProxyType({})
     restarting: frozenset[NodeName] = frozenset()
     """The nodes whose speaker is being replaced; with graceful restart, their routes stay."""
+    doubted: frozenset[NodeName] = frozenset()
+    """The nodes whose speaker may be dead, or goes by outdated objects."""
+
+    @property
+    def dependable(self) -> Sessions:
+        """The sessions to which a node may leave a route."""
+        if not self.doubted:
+            return self.sessions
+        return {**self.sessions, **dict.fromkeys(self.doubted, frozenset())}
 
     def routing_nodes(
         self, service: Service, *, pool: PoolName, view: View, bgp: BgpConfig

@@ -129,11 +129,14 @@ class Sharers:
         links: RouterLinks = ALL_LINKS,
     ) -> Joint:
         """Return how to announce a Service: on layer 2, or by the BGP configuration `bgp`."""
-        endpoints = self._endpoints_of(service.key)
+        endpoints = _counted(self._endpoints_of(service.key), view)
         if service.key not in self._services or Rules.SHARERS not in view.rules:
             return Joint(service, endpoints)
         own = Sharer(service.key, service.is_local, endpoints)
-        members = self._group_of(service.key).members
+        members = tuple(
+            member._replace(endpoints=_counted(member.endpoints, view))
+            for member in self._group_of(service.key).members
+        )
         if len(members) < 2 or not own.has_endpoints:
             return Joint(service, endpoints)
         deciding = self._decide(Sharing(own, members), view, bgp, links)
@@ -182,7 +185,9 @@ class Sharers:
         by_needs: dict[object, Sharer] = {}
         for service in sorted((self._services[key] for key in keys), key=_age):
             member = Sharer(service.key, service.is_local, self._endpoints_of(service.key))
-            needs = member.endpoints if member.is_local else member.has_endpoints
+            endpoints = member.endpoints
+            depends_on_nodes = member.is_local or endpoints.as_listed is not None
+            needs = (member.is_local, endpoints if depends_on_nodes else member.has_endpoints)
             by_needs.setdefault(needs, member)
         return _Group(keys, has_local=True, members=tuple(by_needs.values()))
 
@@ -197,6 +202,13 @@ class Sharers:
                 unvisited += self._by_address[ip] - found
                 found |= self._by_address[ip]
         return frozenset(found)
+
+
+def _counted(endpoints: Endpoints, view: View) -> Endpoints:
+    """Return the endpoints that all speakers count. Older ones include Pods without a port."""
+    if endpoints.as_listed is None or Rules.ENDPOINT_PORTS in view.rules:
+        return endpoints
+    return replace(endpoints.as_listed, arriving=endpoints.arriving, refusing=endpoints.refusing)
 
 
 def _age(service: Service) -> tuple[float, ServiceKey]:

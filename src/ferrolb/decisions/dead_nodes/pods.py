@@ -44,6 +44,8 @@ def pods_to_mark(
     on_node: defaultdict[_Family, set[PodId]] = defaultdict(set)
     served_elsewhere: set[_Family] = set()
     for each in slices:
+        if not array_at(each, "ports"):
+            continue  # service proxies skip its endpoints
         service = text_at(each, "metadata", "labels", "kubernetes.io/service-name")
         family = _Family(service, text_at(each, "addressType"))
         for endpoint in filter(_is_ready, array_at(each, "endpoints")):

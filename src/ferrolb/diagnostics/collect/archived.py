@@ -11,6 +11,7 @@ from ferrolb.diagnostics.collect.inputs import MAX_SAVED_JSON_BYTES
 from ferrolb.diagnostics.collect.source import Listing
 from ferrolb.diagnostics.report import AboutKind
 from ferrolb.model import object_at
+from ferrolb.platform.kube import ENDPOINT_SLICES
 
 if TYPE_CHECKING:
     from ferrolb.diagnostics.collect.archive import Archive, Members
@@ -19,6 +20,9 @@ if TYPE_CHECKING:
 
 _OVERHEAD_BYTES: Final = 400
 """The memory that one stored object needs in addition to its JSON text."""
+
+_WITHOUT_PORTS: Final = ("0.5.", "0.6.", "0.7.", "0.8.")
+"""The releases whose archives omit the ports of all EndpointSlices."""
 
 
 class _Names(msgspec.Struct):
@@ -58,6 +62,9 @@ class ArchiveSource:
                     self._damage[name] = str(error)
                 except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
                     self._damage[name] = f"{name} in {archive.path} has a line that is no object"
+        if archive.index.ferrolb.startswith(_WITHOUT_PORTS):
+            slices = self._objects.get(file_of(ENDPOINT_SLICES), [])
+            slices[:] = map(_with_unknown_port, slices)
 
     async def read(self, resource: Resource, query: Query) -> Listing:
         """Return the selected objects, or why they were not gathered."""
@@ -92,6 +99,12 @@ class ArchiveSource:
                 raise DamageError(f"{name} is beyond the limit of {limit} MiB for all objects")
             found.append(_Stored(msgspec.json.decode(line, type=_Head).metadata, line))
         return found
+
+
+def _with_unknown_port(stored: _Stored) -> _Stored:
+    """Give an EndpointSlice a port without a number, so that its endpoints count."""
+    fields = msgspec.json.decode(stored.text, type=dict[str, msgspec.Raw])
+    return stored._replace(text=msgspec.json.encode({"ports": [{}], **fields}))
 
 
 def _is_selected(stored: _Stored, query: Query) -> bool:

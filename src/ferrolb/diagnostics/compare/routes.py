@@ -18,8 +18,7 @@ from ferrolb.decisions.announce import (
     routes_by_peer,
     session_id,
 )
-from ferrolb.decisions.election import Rules
-from ferrolb.diagnostics.compare.rules import Rule
+from ferrolb.diagnostics.compare.rules import ELECTION_DIFFERENCES, Rule
 from ferrolb.diagnostics.compare.values import Comparison, Subject, different, same
 from ferrolb.model import array_at, object_at, text_at
 
@@ -75,7 +74,10 @@ class Routes:
             name: replace(node, is_in_maintenance=False) for name, node in view.nodes.items()
         }
         self._metallb = replace(election, view=replace(view, nodes=working)).by_metallb()
-        self._unshared = election.under(view.rules & ~Rules.SHARERS)
+        self._without = {
+            rule: election.under(view.rules & ~ELECTION_DIFFERENCES[rule])
+            for rule in (Rule.SHARERS, Rule.PORTLESS_POD)
+        }
         self._peers = {
             node: {peer.name: peer for peer in peers}
             for node in nodes
@@ -207,8 +209,9 @@ class Routes:
             return Rule.SHARED_PREFIX if own < theirs and is_shared else None
         if ours == self._receiving_peers(plain, node):
             return Rule.PEER_FAMILY
-        if ours != self._status_peers(self._unshared.bgp(service, self._state.any_bgp), node):
-            return Rule.SHARERS
+        for rule, election in self._without.items():
+            if ours != self._status_peers(election.bgp(service, self._state.any_bgp), node):
+                return rule
         if self._view.nodes[node].is_in_maintenance:
             return Rule.HINDERED_NODE
         return Rule.TERMINATING if service.is_local else None

@@ -37,6 +37,7 @@ class Rule(Enum):
     HINDERED_NODE = "announcing", "ignores `ferrolb.io/maintenance`"
     INTERNAL_IP = "announcing", "any node answers for a Service that has a Node's InternalIP"
     SHARERS = "announcing", "`Local` Services that share an address each announce it"
+    PORTLESS_POD = "announcing", "a Pod without the named `targetPort` counts as an endpoint"
     PLACEMENT = "announcing", "one node announces all addresses of a Service"
     TERMINATING = "bgp", "a node announces until its last terminating endpoint is gone"
     PEER_FAMILY = "bgp", "ServiceBGPStatus ignores address families"
@@ -55,6 +56,7 @@ ELECTION_DIFFERENCES: Final = {
     Rule.NEWER_ELECTION: Rules.SELECTORS,
     Rule.INTERNAL_IP: Rules.NODE_ADDRESSES,
     Rule.SHARERS: Rules.SHARERS,
+    Rule.PORTLESS_POD: Rules.ENDPOINT_PORTS,
     Rule.PLACEMENT: Rules.PLACEMENT,
 }
 """The rules of the election by which FerroLB may choose other nodes than MetalLB has."""

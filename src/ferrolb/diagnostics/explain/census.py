@@ -149,7 +149,8 @@ class Census:
         budget = MAX_EXPLAINED
         idle: Diagnosis | None = None
         for service in self.suspects():
-            has_endpoint = self._snapshot.endpoints.get(service.key, Endpoints()).has_usable
+            endpoints = self._snapshot.endpoints.get(service.key, Endpoints())
+            has_endpoint = (endpoints.as_listed or endpoints).has_usable
             if idle and service.ingress and not has_endpoint and len(self.states) > MAX_EXPLAINED:
                 yield service, replace(idle, service=service)
                 continue

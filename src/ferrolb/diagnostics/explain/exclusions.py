@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, cast
 from ferrolb.decisions.announce import NodeRule
 from ferrolb.decisions.config import L2_ADVERTISEMENT_KIND, PEER_KIND
 from ferrolb.diagnostics.explain import kubectl
+from ferrolb.diagnostics.explain.backends import about_backends
 from ferrolb.diagnostics.explain.catalogue import (
     Entry,
     Finding,
@@ -24,6 +25,7 @@ from ferrolb.diagnostics.explain.programs import speaker_problem
 from ferrolb.diagnostics.report import command, name_some
 from ferrolb.model import (
     EXCLUDE_LABEL,
+    Endpoints,
     Json,
     LabelSelector,
     NodeName,
@@ -93,6 +95,8 @@ def endpoint_obstacle(decisions: Decisions, service: Service, node: NodeName) ->
     """Return whose missing endpoint rules out a node: the Service's own, or a sharer's."""
     snapshot = decisions.snapshot
     own = snapshot.endpoints.get(service.key)
+    if own and node in own.portless:
+        return of_nodes.POD_WITHOUT_PORT()
     suits = not snapshot.services.get(service.key, service).is_local or (own and node in own.nodes)
     return no_local_endpoint(
         service, of_nodes.NO_ENDPOINT_OF_SHARER if suits else of_nodes.NO_LOCAL_ENDPOINT
@@ -101,6 +105,11 @@ def endpoint_obstacle(decisions: Decisions, service: Service, node: NodeName) ->
 
 def no_endpoint(snapshot: Snapshot, service: Service) -> Finding:
     """Return the finding that the Service has no ready endpoint."""
+    listed = snapshot.endpoints.get(service.key, Endpoints()).as_listed
+    if listed and listed.has_usable:
+        found = about_backends(snapshot, service)
+        named = (each for each in found if each.entry is of_services.NO_TARGET_PORT)
+        return next(named, of_services.NO_PORT_IN_SLICES(service=service.key))
     pods = snapshot.backends[service.key].pods if service.key in snapshot.backends else ()
     if unready := [pod for pod in pods if pod.is_unready]:
         pod = min(unready, key=lambda each: (not each.waiting, each.name))

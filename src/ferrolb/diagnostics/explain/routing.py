@@ -30,6 +30,7 @@ from ferrolb.diagnostics.explain.finding import (
     on_nodes,
 )
 from ferrolb.diagnostics.explain.forwarding import not_serving
+from ferrolb.diagnostics.explain.planned_work import draining_line
 from ferrolb.diagnostics.explain.programs import not_reported
 from ferrolb.diagnostics.explain.segment import starting
 from ferrolb.diagnostics.explain.sessions import session_of, session_state, shortfalls
@@ -68,7 +69,7 @@ class Routing:
     def __init__(self, decisions: Decisions, contest: RouteContest, *, pool: PoolName) -> None:
         self._decisions = decisions
         self._snapshot = decisions.snapshot
-        self._contest = contest
+        self._contest = contest.as_reported()
         self._service = contest.service
         self._pool = pool
         self._endpoints = contest.endpoints
@@ -79,8 +80,9 @@ class Routing:
         excluded: dict[NodeName, Finding] = {}
         states: dict[NodeName, list[Finding]] = {}
         restarting: list[NodeName] = []
+        sessions = decisions.election.links.dependable
         for node in sorted(self._snapshot.nodes):
-            decision = self._contest.decide(node, decisions.bgp(node))
+            decision = self._contest.decide(node, decisions.bgp(node), sessions=sessions)
             if isinstance(decision, Advertise) and self._restarts_gracefully(node, decision):
                 restarting.append(node)
             if isinstance(decision, Withhold):
@@ -191,7 +193,11 @@ class Routing:
             summary=f"over BGP by {name_some(nodes)}{caveat}" if nodes else "",
             nodes=nodes,
             problem=problem,
-            causes=(*by_nodes(lines), *(group.as_cause() for group in group_by_nodes(further))),
+            causes=(
+                *draining_line(self._contest, nodes),
+                *by_nodes(lines),
+                *(group.as_cause() for group in group_by_nodes(further)),
+            ),
         )
 
     def _not_serving_finding(self, node: NodeName) -> Finding | None:
@@ -293,6 +299,8 @@ class Routing:
                 found = starting(decisions, node) or of_nodes.STARTING(node=node)
             case WithholdReason.NODE_NOT_SERVING if fault := self._not_serving_finding(node):
                 found = fault
+            case WithholdReason.LOCAL_ENDPOINTS_TERMINATING:
+                found = of_nodes.PODS_TERMINATING(node=node)
             case WithholdReason.NODE_IN_MAINTENANCE:
                 found = of_nodes.IN_MAINTENANCE(node=node)
             case WithholdReason.NODE_PLUGIN_RESTARTING:

@@ -168,9 +168,9 @@ def diagnose(
                     family_without_address(decisions, service),
                 ],
             ),
-            *about_backends(decisions.snapshot, service),
-            *filter(None, about_clients(decisions, service, connections)),
         ]
+        own += [each for each in about_backends(decisions.snapshot, service) if each not in own]
+        own += filter(None, about_clients(decisions, service, connections))
     else:
         own = [why_pending(decisions, service)]
     if contested := contested_status(decisions.snapshot, service):

@@ -74,10 +74,12 @@ def _endpoints_after_eviction(endpoints: Endpoints, gone: frozenset[NodeName]) -
 
     Assume that the Pods of these nodes start again, on nodes that are not known.
     """
-    if gone.isdisjoint(endpoints.nodes):
+    listed = endpoints.as_listed
+    if gone.isdisjoint((listed or endpoints).nodes):
         return endpoints
     return replace(
         endpoints,
+        as_listed=listed and _endpoints_after_eviction(listed, gone),
         nodes=endpoints.nodes - gone,
         terminating=endpoints.terminating - gone,
         unready=endpoints.unready - gone,

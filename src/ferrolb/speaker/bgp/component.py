@@ -76,7 +76,7 @@ class Bgp:
         self._restarts = Restarts()
         self._restart_timer = clock.Timer(self._update_links)
         self._backend_changed = asyncio.Event()
-        self._publish = speakers.publish_sessions
+        self._speakers = speakers
         self._statuses = ServiceStatusReconciler(
             node=shared.node,
             statuses=shared.watches.bgp_statuses,
@@ -154,7 +154,8 @@ class Bgp:
         awaited = self._restarts.awaited(now=self._shared.now())
         self._restart_timer.set(min(awaited.values(), default=None))
         restarting = frozenset(filter(self._will_return, awaited))
-        self._routes.set_links(RouterLinks(self._restarts.sessions, restarting))
+        links = RouterLinks(self._restarts.sessions, restarting, self._speakers.doubted)
+        self._routes.set_links(links)
 
     def reconcile(self, key: ServiceKey, view: View | None) -> RequeueAfter | None:
         """Announce or withdraw one Service's BGP routes; return when to do so again.
@@ -242,7 +243,7 @@ class Bgp:
             self._reload()
         self._backend_changed.set()
         if not self._shared.life.is_leaving:
-            self._publish(self._backend.working_sessions())
+            self._speakers.publish_sessions(self._backend.working_sessions())
 
     def _on_frr_configuration(self, change: Change[RawObject]) -> None:
         if change.new is None:

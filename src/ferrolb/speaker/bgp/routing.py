@@ -170,7 +170,7 @@ class RouteAnnouncer:
         decision = contest.decide(
             node,
             self._config,
-            sessions=self._links.sessions,
+            sessions=self._links.dependable,
             previous=previous,
             now=self._shared.now(),
         )

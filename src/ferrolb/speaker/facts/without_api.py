@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce import speaker_lacks_api
+from ferrolb.decisions.announce import RECONNECTING_S, speaker_lacks_api
 from ferrolb.decisions.config import MAX_FACTS
 from ferrolb.decisions.election import API_REPORTS, lacks_api, protocol_of
 from ferrolb.platform.telemetry import follow_speakers_without_api, get_logger
@@ -17,9 +17,6 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
     from ferrolb.speaker.members.membership import Members
     from ferrolb.speaker.shared import Shared
-
-PATIENCE_S: Final = 20.0
-"""After an outage of the API server itself, speakers find it again at different times."""
 
 
 class SpeakersWithoutApi:
@@ -39,7 +36,7 @@ class SpeakersWithoutApi:
         now = self._shared.now()
         lacking = self._nodes_without_api(by_node) if self._members.metadata.report.has_api else []
         onsets = self._onsets.observe(lacking, now)
-        lasting = [name for name, since in onsets.items() if now - since >= PATIENCE_S]
+        lasting = [name for name, since in onsets.items() if now - since >= RECONNECTING_S]
         reported = tuple(lasting[:MAX_FACTS]) if lasting and self._is_reporter(by_node) else ()
         events = [
             (node_subject(node), speaker_lacks_api(name))

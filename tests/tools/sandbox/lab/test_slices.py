@@ -133,6 +133,19 @@ def test_the_target_port_is_a_number_or_a_containers_name(target, ports):
     assert [one.port for one in four.ports or ()] == ports
 
 
+def test_a_pod_without_the_named_port_gets_a_slice_without_ports():
+    worker = _pod("b", ips=("10.244.1.3",))
+    worker = msgspec.structs.replace(
+        worker, spec=msgspec.structs.replace(worker.spec, containers=())
+    )
+    web, portless = _slices(_service(target="http", families=("IPv4",)), _pod("a"), worker)
+    assert ([one.port for one in web.ports], len(web.endpoints)) == ([8080], 1)
+    assert (portless.ports, [one.addresses for one in portless.endpoints]) == (
+        (),
+        [("10.244.1.3",)],
+    )
+
+
 def test_a_service_without_selector_is_left_to_others():
     assert slices_of(_service(selector={}), [_pod("a")]) == {}
     assert not is_selected({}, {"app": "web"})

@@ -70,7 +70,6 @@ def test_the_last_route_never_goes(a, b):
     [
         ("arriving", "healthy"),
         ("arriving", "terminating"),
-        ("terminating", "healthy"),
         (FaultStage.AVOIDED, "healthy"),
         (FaultStage.AVOIDED, "maintenance"),
         (FaultStage.AVOIDED, "terminating"),
@@ -80,6 +79,13 @@ def test_the_last_route_never_goes(a, b):
 )
 def test_the_route_is_left_to_the_node_that_serves_better(a, b):
     assert routing(a, b) == {B}
+
+
+@pytest.mark.parametrize(("keeps_connections", "nodes"), [(False, {A, B}), (True, {B})])
+def test_a_draining_node_keeps_its_route_if_a_move_would_break_connections(
+    keeps_connections, nodes
+):
+    assert routing("terminating", "healthy", keeps_connections=keeps_connections) == nodes
 
 
 @pytest.mark.parametrize("state", ["arriving", FaultStage.AVOIDED])

@@ -39,7 +39,8 @@ PEER = peer_object()
 def endpoints(*slices: list[tuple[str, Any]]) -> Endpoints:
     lists = ([{"nodeName": node, "conditions": state} for node, state in one] for one in slices)
     return endpoints_from(
-        decode_endpoint_slice(json.dumps({"endpoints": one}).encode()) for one in lists
+        decode_endpoint_slice(json.dumps({"ports": [{"port": 8080}], "endpoints": one}).encode())
+        for one in lists
     )
 
 

@@ -81,7 +81,12 @@ def slice_of(service, nodes, family="IPv4", **conditions):
         for node in nodes
     ]
     labels = {"kubernetes.io/service-name": service}
-    return {"metadata": {"labels": labels}, "addressType": family, "endpoints": endpoints}
+    return {
+        "metadata": {"labels": labels},
+        "addressType": family,
+        "ports": [{"port": 8080}],
+        "endpoints": endpoints,
+    }
 
 
 @pytest.mark.parametrize(
@@ -89,6 +94,7 @@ def slice_of(service, nodes, family="IPv4", **conditions):
     [
         ([slice_of("web", "xa")], True),
         ([slice_of("web", "x"), slice_of("web", "a")], True),
+        ([slice_of("web", "x"), slice_of("web", "a") | {"ports": None}], False),
         ([slice_of("other", "xa")], False),
         ([slice_of("web", "x")], False),
         ([slice_of("web", "xy")], False),

@@ -3,6 +3,7 @@
 from hashlib import sha256
 
 import pytest
+from tests.fakes.memory_api import merge
 from tests.support.cluster import advertisement, node, pool
 from tests.support.observing import (
     NODES,
@@ -25,7 +26,10 @@ FIRST, SECOND, THIRD = sorted(NODES, key=lambda name: sha256(f"{name}#{IP}".enco
 WEB = [pool("a", "10.0.0.0/24"), served("web", IP), endpoints("web", *NODES)]
 LAYER2 = [*WEB, advertisement(), announced("web", FIRST)]
 LOCAL = served("web", IP, externalTrafficPolicy="Local")
-ENDING = [LOCAL, endpoints("web", SECOND, THIRD, terminating=[FIRST])]
+DRAINING = [LOCAL, endpoints("web", SECOND, THIRD, terminating=[FIRST])]
+ENDING = [LOCAL, endpoints("web", SECOND, THIRD, terminating=[FIRST], protocol="UDP")]
+_WORKER = merge(endpoints("web", FIRST), {"metadata": {"name": "worker"}, "ports": []})
+PORTLESS = [LOCAL, endpoints("web", SECOND, THIRD), _WORKER]
 EXCLUDED = node(FIRST, **{EXCLUDE_LABEL: ""})
 RESTING = {
     "kind": "Node",
@@ -68,7 +72,9 @@ BGP = [*WEB, peer("r", "10.1.0.1"), by_bgp(), *(routed("web", name, "r") for nam
         ([advertisement(interfaces=["a", "b"]), announced("web", FIRST, "b", "a")], []),
         ([advertisement(interfaces=["a", "b"]), announced("web", FIRST, "a")], ["interfaces"]),
         ([advertisement(interfaces=["missing"]), announced("web", FIRST, "a", "missing")], []),
+        (DRAINING, []),
         (ENDING, ["TERMINATING"]),
+        (PORTLESS, ["PORTLESS_POD"]),
         ([RESTING], ["HINDERED_NODE"]),
         ([WITH_ITS_IP], ["INTERNAL_IP"]),
         ([PREFERRED], ["NEWER_ELECTION"]),
@@ -145,7 +151,9 @@ def test_an_observer_for_one_node_ignores_the_others(name, expected):
         ([EXCLUDED], ["routes"]),
         ([EXCLUDED, metallb_pod("speaker", FIRST, phase="Failed")], []),
         ([peer("r", "fd00::1")], ["PEER_FAMILY"]),
+        (DRAINING, []),
         (ENDING, ["TERMINATING"]),
+        (PORTLESS, ["PORTLESS_POD"]),
         ([*ENDING, routed("web", THIRD)], ["routes"]),
         ([RESTING], ["HINDERED_NODE"]),
     ],

@@ -85,6 +85,7 @@ def served(name, ip):
             "default",
             labels,
             addressType="IPv4",
+            ports=[{"port": 8080}],
             endpoints=endpoints,
         ),
         obj("metallb.io/v1beta1/ServiceL2Status", name, labels=of_status, status=status),

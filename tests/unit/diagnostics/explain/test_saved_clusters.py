@@ -69,6 +69,7 @@ def endpoints(*nodes):
         api="discovery.k8s.io/v1",
         namespace="default",
         labels={"kubernetes.io/service-name": "web"},
+        ports=[{"port": 8080}],
         endpoints=[{"nodeName": one} for one in nodes],
     )
 

@@ -40,6 +40,7 @@ def load_balancer(name, ip=None, at=FIRST, *, endpoint=FIRST, **spec):
         SHOP,
         {"kubernetes.io/service-name": name},
         addressType=family,
+        ports=[{"port": 8080}],
         endpoints=endpoints if endpoint else [],
     )
     status = {"node": at, "serviceName": name, "serviceNamespace": SHOP}

@@ -42,7 +42,9 @@ def slice_(name="web-1", *endpoints, service="web", version=1):
         "labels": labels,
         "resourceVersion": str(version),
     }
-    return decode_endpoint_slice(encode({"metadata": metadata, "endpoints": list(endpoints)}))
+    return decode_endpoint_slice(
+        encode({"metadata": metadata, "ports": [{"port": 8080}], "endpoints": list(endpoints)})
+    )
 
 
 def endpoint(node=None, **conditions):
@@ -79,7 +81,9 @@ def test_conditions_that_are_null_say_nothing():
 
 @pytest.mark.parametrize("endpoints", [None, []])
 def test_a_slice_without_endpoints_has_none(endpoints):
-    decoded = decode_endpoint_slice(encode({"metadata": {"name": "a"}, "endpoints": endpoints}))
+    decoded = decode_endpoint_slice(
+        encode({"metadata": {"name": "a"}, "ports": [{"port": 8080}], "endpoints": endpoints})
+    )
     assert (decoded.has_usable, decoded.nodes, decoded.key) == (False, (), None)
 
 
@@ -315,6 +319,7 @@ def _big_slice(number):
     endpoints = [endpoint(f"node-{node}", ready=True, serving=True) for node in range(3)]
     return {
         "metadata": {**metadata, "resourceVersion": str(10**6 + number)},
+        "ports": [{"port": 8080}],
         "endpoints": endpoints,
     }
 

@@ -76,6 +76,13 @@ NO_ENDPOINT_OF_SHARER = NO_LOCAL_ENDPOINT.variant(
     "a Service that shares the address has no ready Pod there",
     "run the Pods of all Services of the address on a node that may announce",
 )
+POD_WITHOUT_PORT = NO_LOCAL_ENDPOINT.variant(
+    "the Service's Pod there has none of its target ports, so the service proxy skips it",
+    "give that Pod the port that `targetPort` names, or leave it out of the selector",
+)
+PODS_TERMINATING = NO_LOCAL_ENDPOINT.variant(
+    "the Service's Pods there are terminating, and the route has gone to nodes with ready ones"
+)
 NO_LOCAL_ENDPOINTS = NO_LOCAL_ENDPOINT.variant(
     "its externalTrafficPolicy is Local, and it has no Pod on a node that may announce",
     *NO_LOCAL_ENDPOINT.do,

@@ -423,6 +423,10 @@ NO_TARGET_PORT = Entry(
     meaning="The Pods lack the port named in `targetPort`.",
     remedy="Use the name or the number of a `containerPort`.",
 )
+NO_PORT_IN_SLICES = NO_TARGET_PORT.variant(
+    "its EndpointSlices have no port, so the service proxies skip all of its endpoints",
+    "give its Pods the port that `targetPort` names, or list the ports in slices that you write",
+)
 
 TARGET_PORT_NOT_DECLARED = Entry(
     "targetPortNotDeclared",

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
@@ -291,6 +292,8 @@ class EndpointSliceObject(msgspec.Struct, frozen=True, gc=False):
     """Whether topology hints make nodes choose different endpoints."""
     version: int | None = None
     """The IP version of the endpoints; None if they are host names."""
+    as_listed: EndpointSliceObject | None = None
+    """For a slice with endpoints but no ports, which counts as empty: what it would be with one."""
 
     @property
     def key(self) -> ServiceKey | None:
@@ -311,6 +314,15 @@ def decode_endpoint_slice(data: bytes | msgspec.Raw) -> EndpointSliceObject:
         msgspec.DecodeError: not JSON, or a field has a type that the API does not allow.
     """
     wire = _slice_decoder.decode(data)
+    listed = _reduce_slice(wire)
+    if wire.ports or not wire.endpoints:
+        return listed
+    return EndpointSliceObject(
+        listed.metadata, listed.service, has_usable=False, nodes=(), as_listed=listed
+    )
+
+
+def _reduce_slice(wire: _SliceWire) -> EndpointSliceObject:
     meta = wire.metadata
     labels = wire.metadata.labels
     usable = [endpoint for endpoint in wire.endpoints or () if _is_usable(endpoint.conditions)]
@@ -366,6 +378,14 @@ def _is_usable(conditions: _EndpointConditions | None) -> bool:
 
 def endpoints_from(slices: Iterable[EndpointSliceObject]) -> Endpoints:
     """Return which nodes have usable endpoints of a Service, from all its EndpointSlices."""
+    slices = tuple(slices)
+    found = _merge_slices(slices)
+    if not any(each.as_listed for each in slices):
+        return found
+    return replace(found, as_listed=_merge_slices(each.as_listed or each for each in slices))
+
+
+def _merge_slices(slices: Iterable[EndpointSliceObject]) -> Endpoints:
     has_usable = is_draining = False
     nodes: set[NodeName] = set()
     staying: set[str] = set()

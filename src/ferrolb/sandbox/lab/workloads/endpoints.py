@@ -51,6 +51,7 @@ class EndpointKeeper:
         self._services = services
         self._pods = pods
         self._slices = slices
+        self._seen_names: dict[tuple[str, str], set[str]] = {}  # of each Service's slices
         self._queue = QueueDriver[tuple[str, str]]("endpoints", self._reconcile)
 
     def start(self) -> None:
@@ -88,10 +89,12 @@ class EndpointKeeper:
     def _wake_owner(self, endpoint_slice: SliceObject) -> None:
         labels = endpoint_slice.metadata.labels or {}
         if labels.get(MANAGED_LABEL) == MANAGER and SERVICE_LABEL in labels:
-            self._queue.add((endpoint_slice.metadata.namespace, labels[SERVICE_LABEL]))
+            key = (endpoint_slice.metadata.namespace, labels[SERVICE_LABEL])
+            self._seen_names.setdefault(key, set()).add(endpoint_slice.metadata.name)
+            self._queue.add(key)
 
     async def _reconcile(self, key: tuple[str, str]) -> RequeueAfter | None:
-        namespace, name = key
+        namespace, _ = key
         service = self._services.get(key)
         wanted = {} if service is None else slices_of(service, self._pods.values())
         for slice_name, body in wanted.items():
@@ -102,10 +105,10 @@ class EndpointKeeper:
                 path = ENDPOINT_SLICES.path(namespace, slice_name)
                 changed = {field: body[field] for field in ("endpoints", "ports")}
                 self._take(await self._client.patch(path, changed))
-        for family in ("ipv4", "ipv6"):
-            stale = f"{name}-lab-{family}"
-            if stale not in wanted and (namespace, stale) in self._slices:
+        for stale in sorted(self._seen_names.get(key, set()) - wanted.keys()):
+            if (namespace, stale) in self._slices:
                 await self._delete(namespace, stale)
+            self._seen_names[key].remove(stale)
         return None
 
     async def _create(self, namespace: str, body: JsonObject) -> None:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import zlib
 from ipaddress import ip_address
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -21,6 +22,15 @@ MAX_ENDPOINTS: Final = 1000
 _FAMILIES: Final = {"IPv4": 4, "IPv6": 6}
 
 
+class _Port(NamedTuple):
+    name: str
+    port: int
+    protocol: str
+
+
+_Ports: TypeAlias = tuple[_Port, ...]
+
+
 def is_selected(selector: Mapping[str, str] | None, labels: Mapping[str, str] | None) -> bool:
     """Return whether a Service's selector matches; an empty one selects nothing."""
     if not selector:
@@ -30,7 +40,10 @@ def is_selected(selector: Mapping[str, str] | None, labels: Mapping[str, str] | 
 
 
 def slices_of(service: ServiceObject, pods: Iterable[PodObject]) -> dict[str, JsonObject]:
-    """Return the slices by name, one a family of the Service; none without a selector."""
+    """Return the slices by name; none without a selector.
+
+    As in Kubernetes, there is one for each family, and for each set of ports that Pods have.
+    """
     if not service.spec.selector:
         return {}
     chosen = sorted(
@@ -44,23 +57,30 @@ def slices_of(service: ServiceObject, pods: Iterable[PodObject]) -> dict[str, Js
         ),
         key=lambda pod: pod.metadata.name,
     )[:MAX_ENDPOINTS]
-    families = service.spec.ip_families or ("IPv4",)
-    return dict(_slice(service, family, chosen) for family in families if family in _FAMILIES)
+    by_ports: dict[_Ports, list[PodObject]] = {}
+    for pod in chosen:
+        by_ports.setdefault(_ports_of(service, pod), []).append(pod)
+    groups = by_ports or {_ports_of(service, None): []}
+    return dict(
+        _slice(service, family, ports, groups[ports])
+        for family in service.spec.ip_families or ("IPv4",)
+        if family in _FAMILIES
+        for ports in groups
+    )
 
 
-def _slice(service: ServiceObject, family: str, pods: list[PodObject]) -> tuple[str, JsonObject]:
+def _slice(
+    service: ServiceObject, family: str, ports: _Ports, pods: list[PodObject]
+) -> tuple[str, JsonObject]:
     meta = service.metadata
     name = f"{meta.name}-lab-{family.lower()}"
+    if ports != _ports_of(service, None):
+        name += f"-{zlib.crc32(repr(ports).encode()):08x}"
     endpoints: list[Json] = [
         _endpoint(pod, ip, is_published=service.spec.publish_not_ready_addresses)
         for pod in pods
         for ip in pod.ips
         if ip_address(ip).version == _FAMILIES[family]
-    ]
-    ports: list[Json] = [
-        {"name": port.name, "port": target, "protocol": port.protocol}
-        for port in service.spec.ports or ()
-        if (target := _target(port, pods))
     ]
     return name, {
         "apiVersion": "discovery.k8s.io/v1",
@@ -72,7 +92,7 @@ def _slice(service: ServiceObject, family: str, pods: list[PodObject]) -> tuple[
         },
         "addressType": family,
         "endpoints": endpoints,
-        "ports": ports,
+        "ports": [port._asdict() for port in ports],
     }
 
 
@@ -98,14 +118,18 @@ def _endpoint(pod: PodObject, ip: str, *, is_published: bool) -> JsonObject:
     }
 
 
-def _target(port: ServicePort, pods: list[PodObject]) -> int | None:
-    """Return the number that a port leads to; a name leads nowhere unless a Pod has it."""
+def _ports_of(service: ServiceObject, pod: PodObject | None) -> _Ports:
+    return tuple(
+        _Port(port.name, target, port.protocol)
+        for port in service.spec.ports or ()
+        if (target := _target(port, pod))
+    )
+
+
+def _target(port: ServicePort, pod: PodObject | None) -> int | None:
+    """Return the number that a port leads to; a name leads nowhere unless the Pod has it."""
     if isinstance(port.target_port, str):
-        named = (
-            declared.container_port
-            for pod in pods
-            for declared in pod.ports
-            if declared.name == port.target_port
-        )
+        declared = pod.ports if pod else ()
+        named = (each.container_port for each in declared if each.name == port.target_port)
         return next(named, None)
     return port.target_port or port.port

@@ -1,0 +1,123 @@
+"""When a layer-2 address returns to the highest-ranked node, also among older speakers."""
+
+from itertools import pairwise, permutations
+from random import Random
+
+import pytest
+from tests.programs.cluster import REPORT_S, in_virtual_time, running
+from tests.programs.objects import (
+    FAILBACK,
+    LAYER2,
+    LOCAL,
+    NODES,
+    SELECTED,
+    annotated,
+    labelled,
+    node,
+    pods,
+    portless_pods,
+    spec,
+)
+
+V0_9, V0_10, NEW = 5, 6, 7
+"""The protocols of these releases."""
+NEVER = annotated(LAYER2, "failback", "never")
+PREFERRED = spec(LAYER2, preferredNodeSelectors=[{"weight": 1, "preference": SELECTED[0]}])
+THREE = (LOCAL, node("n3"))
+VERDICT_S = 15
+"""Enough for the forwarding check to move an address."""
+REPAIR_S = 75
+"""A repaired node must pass the check for a minute."""
+
+
+async def owners_after(cluster, *changes):
+    for change in changes:
+        cluster.change(change)
+        sight = await cluster.after(REPORT_S)
+    return sight.owners
+
+
+async def restart(cluster, name, protocol):
+    """Return all that clients are told until the new speaker has settled."""
+    await cluster.stop(name)
+    seen = [(await cluster.after(0.5)).owners]
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("ferrolb.speaker.members.metadata.PROTOCOL", protocol)
+        cluster.start(name)
+        seen += [(await cluster.after(0.5)).owners for _ in range(8)]
+    return [owners for owners in seen if owners]  # no stand-in answers a unicast question
+
+
+@pytest.mark.parametrize(("annotation", "owner"), [({}, "n1"), (NEVER, "n2")])
+@in_virtual_time
+async def test_a_new_replica_takes_a_local_address_unless_told_not_to(annotation, owner):
+    async with running(NODES, *THREE, annotation, pods("n2")) as cluster:
+        assert await owners_after(cluster, pods("n1", "n2")) == [owner]
+
+
+@in_virtual_time
+async def test_a_rollout_only_postpones_the_return():
+    async with running(NODES, *THREE, pods("n2", "n3")) as cluster:
+        assert await owners_after(cluster, pods(*NODES, terminating=["n3"])) == ["n2"]
+        assert await owners_after(cluster, pods("n1", "n2")) == ["n1"]
+
+
+@in_virtual_time
+async def test_a_preferred_node_gets_the_address_back_after_a_rollout_without_it():
+    async with running(NODES, *THREE, PREFERRED, labelled("Node n3"), pods("n2")) as cluster:
+        assert await owners_after(cluster, pods("n1", "n2", terminating=["n1"])) == ["n2"]
+        assert await owners_after(cluster, pods("n1", "n2"), pods(*NODES)) == ["n3"]
+
+
+@pytest.mark.parametrize(
+    ("wish", "owner"),
+    [({}, "n2"), (FAILBACK, "n1"), (PREFERRED | labelled("Node n1"), "n1"), (PREFERRED, "n2")],
+    ids=["none", "failback", "higher weight", "equal weight"],
+)
+@in_virtual_time
+async def test_what_the_user_writes_overrules_the_pin_of_a_fault(wish, owner):
+    async with running(NODES, node("n3"), pods("n2", "n3"), for_s=VERDICT_S) as cluster:
+        cluster["n1"].passes_probes = False
+        assert (await cluster.after(VERDICT_S)).owners == ["n2"]
+        cluster["n1"].passes_probes = True
+        assert (await cluster.after(REPAIR_S)).owners == ["n2"]
+        assert await owners_after(cluster, wish) == [owner]
+
+
+@pytest.mark.parametrize("order", list(permutations(NODES)), ids="-".join)
+@in_virtual_time
+async def test_the_rules_of_0_10_hold_until_its_last_speaker_stops(order):
+    async with running(NODES, *THREE, pods("n2")) as cluster:
+        for name in NODES:
+            await restart(cluster, name, V0_10)
+        assert await owners_after(cluster, pods(*NODES)) == ["n2"]
+        for name in order[:-1]:
+            assert all(owners == ["n2"] for owners in await restart(cluster, name, NEW))
+        assert (await restart(cluster, order[-1], NEW))[-1] == ["n1"]
+
+
+@pytest.mark.parametrize("seed", range(4))
+@in_virtual_time
+async def test_each_change_of_the_oldest_speaker_moves_an_address_at_most_once(seed):
+    random = Random(seed)
+    protocols = dict.fromkeys(NODES, NEW)
+    async with running(NODES, *THREE) as cluster:
+        for _ in range(10):
+            before = await owners_after(cluster, pods("n2", "n3"), pods(*NODES))
+            assert before == ["n2" if min(protocols.values()) == V0_10 else "n1"]
+            name = random.choice(NODES)
+            oldest = [min(protocols.values()), min(protocols[n] for n in NODES if n != name)]
+            protocols[name] = random.choice([V0_9, V0_10, V0_10, NEW, NEW])
+            oldest.append(min(protocols.values()))
+            seen = [before, *await restart(cluster, name, protocols[name])]
+            assert all(len(owners) == 1 for owners in seen)
+            moves = sum(old != new for old, new in pairwise(seen))
+            assert moves <= min(len(set(oldest)) - 1, 1)
+
+
+@pytest.mark.parametrize(("protocol", "owner"), [(NEW, "n2"), (V0_10, "n1")])
+@in_virtual_time
+async def test_a_pod_without_the_port_counts_only_beside_an_older_speaker(protocol, owner):
+    async with running(NODES, *THREE, FAILBACK, pods("n2"), portless_pods("n1")) as cluster:
+        await restart(cluster, "n3", protocol)
+        assert (await cluster.after(REPORT_S)).owners == [owner]

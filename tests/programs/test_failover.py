@@ -205,6 +205,17 @@ async def test_a_starting_speaker_waits_for_a_listed_one_but_not_for_long():
 
 
 @in_virtual_time
+async def test_halves_meet_as_soon_as_one_hears_the_other_announce():
+    async with running(SPEAKERS, SLOW_FAILOVER) as cluster:
+        cluster.unplug("n1")
+        cluster.change(link("n1", "eth0", has_carrier=False))
+        await asyncio.sleep(GOSSIP_DEATH_S + 35)  # until memberlist no longer gossips to the dead
+        cluster.plug("n1")
+        cluster.change(link("n1", "eth0", has_carrier=True))
+        assert (await cluster.after(2 * AT_ONCE_S)).owners == ["n1"]
+
+
+@in_virtual_time
 async def test_halves_report_each_other_and_the_owner_repeats_frame_and_event_when_they_meet():
     async with running(SPEAKERS, SLOW_FAILOVER) as cluster:
         cluster["n1"].drops_gossip = True

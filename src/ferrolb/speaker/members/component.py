@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
+from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import (
@@ -52,6 +53,9 @@ SILENT_S: Final = 10.0
 By then the gossip's slower failure detection has decided whether its speaker is alive.
 """
 
+SEARCH_S: Final = 1.0
+"""The least time between two searches for missing speakers, which any host's frame can cause."""
+
 
 class OtherSpeakers:
     """The component that runs the gossip, failover, and the recovery after a partition.
@@ -79,6 +83,7 @@ class OtherSpeakers:
         self._interfaces = interfaces
         self._handle = interfaces.handle
         self._silent: dict[NodeName, float] = {}  # since when their kernels have not answered
+        self._searched_at = -inf
         self.recovery: Final = PartitionRecovery(
             shared.life, decided=shared.decided, reassert=self._reassert
         )
@@ -95,7 +100,7 @@ class OtherSpeakers:
             silent=self._on_silent,
             acted=self._on_acted,
             api_checked=lambda has_api: self._on_api_tested(has_api=has_api),
-            claimed=lambda ip: self._outages.on_answer(ip, now=shared.now()),
+            claimed=self._on_claimed,
         )
         self.failover: Final = Failover(shared, interfaces, self.members, callbacks)
         self._machine = self.failover.machine
@@ -308,6 +313,18 @@ class OtherSpeakers:
             record = self._machine.records.get(ip)
             if self.needless_moves and record and record.node == self._shared.node:
                 self.needless_moves.on_taken(former, ip, silent_since=self._silent[former])
+
+    def _on_claimed(self, ip: IPAddress) -> None:
+        """Look for missing speakers if an address is contested: a partition may have ended."""
+        now = self._shared.now()
+        self._outages.on_answer(ip, now=now)
+        if self.members is None or ip not in self._announcer.addresses:
+            return
+        if now >= self._searched_at + SEARCH_S:
+            self._searched_at = now
+            self.rejoin()
+            for name in self.members.dead:  # an earlier join may still await TCP's next attempt
+                self.members.ping(name)
 
     def _on_acted(self) -> None:
         if self.reporter is not None:

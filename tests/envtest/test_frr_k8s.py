@@ -127,7 +127,7 @@ def test_after_an_image_swap_routes_follow_the_services_beside_a_users_object(
     assert cluster.sessions().keys() == {N1}
     wait_reported(cluster, "without its sourceAddress")
     wait_reported(cluster, "without its localASN")
-    assert "multiple source addresses" not in (cluster.folder / "frr-k8s.log").read_text()
+    assert "multiple source addresses" not in (cluster.lab.folder / "frr-k8s.log").read_text()
 
 
 def test_without_the_webhook_conflicts_are_avoided_or_reported(cluster: RoutedCluster) -> None:

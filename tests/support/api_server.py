@@ -120,17 +120,22 @@ def wait_served(kubeconfig: Path, *names: str) -> None:
     five minutes (`crd_finalizer.go`).
     """
     with _client(kubeconfig, _user(kubeconfig)["token"], {}) as http:
-        definitions = http.get("/apis/apiextensions.k8s.io/v1/customresourcedefinitions").json()
-        paths = [
-            f"/apis/{one['spec']['group']}/{version['name']}/{one['spec']['names']['plural']}"
-            for one in definitions["items"]
-            for version in one["spec"]["versions"]
-            if version["served"] and (not names or one["metadata"]["name"] in names)
-        ]
         end = time.monotonic() + START_S
-        while paths := [one for one in paths if http.get(f"{one}?resourceVersion=0").is_error]:
+        while paths := _unserved_paths(http, names):
             assert time.monotonic() < end, f"not served: {paths}"
             time.sleep(0.05)
+
+
+def _unserved_paths(http: httpx2.Client, names: tuple[str, ...]) -> list[str]:
+    """List the definitions anew, since one that was being deleted is never served again."""
+    definitions = http.get("/apis/apiextensions.k8s.io/v1/customresourcedefinitions").json()
+    paths = [
+        f"/apis/{one['spec']['group']}/{version['name']}/{one['spec']['names']['plural']}"
+        for one in definitions["items"]
+        for version in one["spec"]["versions"]
+        if version["served"] and (not names or one["metadata"]["name"] in names)
+    ]
+    return [path for path in paths if http.get(f"{path}?resourceVersion=0").is_error]
 
 
 def _await(kubeconfig: Path, popen: Program, log: Path) -> None:

@@ -49,6 +49,7 @@ class Peers:
         """
         self._absence_s = min(ABSENCE_S, limit_s)
         self._absences: dict[NodeName, _Absence] = {}  # each key is also in `offers`
+        self._is_cut_off = False
         self.offers: Final[dict[NodeName, Offer]] = {}
         self.lacking: frozenset[NodeName] = frozenset()
         """The nodes whose speakers do not preserve open connections when an address moves."""
@@ -76,6 +77,7 @@ class Peers:
         for name in self.offers.keys() - current.keys():
             if now - self._absences.setdefault(name, _Absence(now, now)).since >= self._absence_s:
                 self._forget(name)
+        self._is_cut_off = not by_node and len(self._absences) > 1
 
     def on_probe(
         self, name: NodeName, *, is_answered: bool, now: float, is_cordoned: bool = False
@@ -83,10 +85,11 @@ class Peers:
         """Record whether a node answered a probe; stop forwarding to one that stays silent.
 
         A cordoned node is not awaited. It is probably rebooting, and the packets that it swallows
-        include those of all carriers after it.
+        include those of all carriers after it. A node that is cut off forgets nobody, or it would
+        reset the others' connections when it returns.
         """
         if (absence := self._absences.get(name)) is not None:
-            if is_answered:
+            if is_answered or self._is_cut_off:
                 absence.answered_at = now
             elif is_cordoned or now - absence.answered_at >= SILENCE_S:
                 self._forget(name)

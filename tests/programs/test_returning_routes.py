@@ -49,12 +49,14 @@ async def test_a_restarted_speaker_advertises_without_waiting_for_probes():
 
 
 @in_virtual_time
-async def test_the_wait_ends_when_the_other_nodes_enter_maintenance():
+async def test_nodes_in_maintenance_keep_their_routes_until_it_forwards():
     async with running(NODES, *ROUTED) as cluster:
         await reboot(cluster, "n1")
         assert (await cluster.after(REPORT_S)).next_hops == OTHERS
         cluster.change(*(annotated(f"Node {name}", "maintenance") for name in OTHERS))
-        assert "n1" in (await cluster.after(AT_ONCE_S)).next_hops
+        assert (await cluster.after(REPORT_S)).next_hops == OTHERS
+        cluster["n1"].passes_probes = True
+        assert (await cluster.after(PROBED_S)).next_hops == ["n1"]
 
 
 @in_virtual_time

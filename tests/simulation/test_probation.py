@@ -175,12 +175,12 @@ async def test_nothing_waits_where_no_probe_can_judge(changes, setup):
 
 
 @in_virtual_time
-async def test_an_owner_in_maintenance_does_not_wait():
+async def test_an_owner_in_maintenance_hands_over_to_a_node_that_works():
     async with without_n1() as cluster:
         await start(cluster, "n1", 10)
         await set_maintenance(cluster, "n2", "true")
         await asyncio.sleep(0.5)
-        assert owners(cluster) == ["n1", "n3"]  # n1 ranks lower only for a Service that counts
+        assert owners(cluster) == ["n3", "n3"]
 
 
 @in_virtual_time
@@ -189,7 +189,7 @@ async def test_a_failover_does_not_wait():
         await start(cluster, "n1", 10)
         crash(cluster, "n2")
         await asyncio.sleep(GRACE_S + 1)
-        assert owners(cluster) == ["n1", "n3"]
+        assert owners(cluster) == ["n3", "n3"]
 
 
 @in_virtual_time
@@ -237,7 +237,7 @@ async def test_the_wait_outlasts_the_restart_of_a_prober():
 
 
 @in_virtual_time
-async def test_the_commands_explain_the_wait_and_call_it_no_fault():
+async def test_the_commands_explain_the_wait_and_blame_only_the_node():
     async with without_n1() as cluster:
         await start(cluster, "n1", 25)
         cluster.api.server_time = datetime.now(UTC)
@@ -246,7 +246,10 @@ async def test_the_commands_explain_the_wait_and_call_it_no_fault():
     answers = [
         explain_service(examination, ServiceKey("default", name)) for name in ("web", "open")
     ]
-    for answer in (*answers, explain_node(examination, "n1")):
+    for answer in answers:
         assert "has just started" in str(answer)
         assert answer.severity is Severity.OK
+    answer = explain_node(examination, "n1")
+    assert "has just started" in answer.verdict
+    assert (answer.severity, answer.code) == (Severity.ERROR, "nodeNotServing")
     assert "nodeRecovering" not in str(cluster_status(decisions))

@@ -42,6 +42,10 @@ class FaultStage(StrEnum):
     """Users are told, and the node ranks last."""
     RECOVERING = "recovering"
     """It has ended, but the node still ranks lower for the addresses that it has lost."""
+    HELD = "held"
+    """Some Services fail through a node on probation. It ranks last for them; nobody is told."""
+    EXCUSED = "excused"
+    """A node on probation does not serve. It ranks last and commands say so, but Warnings wait."""
 
 
 class Fault(NamedTuple):
@@ -56,13 +60,23 @@ class Fault(NamedTuple):
 
     @property
     def is_confirmed(self) -> bool:
-        """Whether users are told."""
+        """Whether users are warned."""
         return self.stage in (FaultStage.REPORTED, FaultStage.AVOIDED)
+
+    @property
+    def is_shown(self) -> bool:
+        """Whether commands say that the node does not serve."""
+        return self.is_confirmed or self.stage is FaultStage.EXCUSED
+
+    @property
+    def is_of_probation(self) -> bool:
+        """Whether it names the addresses that a node on probation leaves to others."""
+        return self.stage in (FaultStage.HELD, FaultStage.EXCUSED)
 
     @property
     def is_ranked(self) -> bool:
         """Whether the election prefers other nodes because of it."""
-        return self.stage in (FaultStage.AVOIDED, FaultStage.RECOVERING)
+        return self.stage in (FaultStage.AVOIDED, FaultStage.RECOVERING) or self.is_of_probation
 
     def concerns(self, addresses: Iterable[IPAddress]) -> bool:
         """Return whether it is about one of these addresses."""

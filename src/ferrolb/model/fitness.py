@@ -67,7 +67,7 @@ class Fitness:
     Empty unless all speakers support the L2Advertisement annotations that control placement.
     """
     unproven: frozenset[NodeName] = frozenset()
-    """Nodes that have just started, and leave BGP routes to fit nodes until probes pass."""
+    """Nodes that have just started, and leave all new BGP routes to fit nodes for now."""
 
     def with_faults(
         self,

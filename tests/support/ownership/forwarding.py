@@ -64,7 +64,8 @@ class Forwarding:
 
     def _publish(self):
         if self._has_probation:
-            self._process.machine.set_failback_obstacle(self._check.probation.failback_obstacle)
+            obstacle = self._check.probation.failback_obstacle
+            self._process.machine.set_failback_obstacle(obstacle, self._check.held)
         if self.findings != self._check.findings:
             self.findings = self._check.findings
             self._world.after(WAY_S, self._world.gossip)

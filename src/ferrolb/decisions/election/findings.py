@@ -9,6 +9,7 @@
 | `$ADDRESS,HOST` | this node reaches a host that another one misses |
 | `;probation` | this node has just started, and waits for its probers' answers |
 | `(NODE` | an objection: probes do not pass through that node yet |
+| `(NODE:RANGES:RANGES` | its grounds, as after `%`. To a speaker of 0.10, this names no node |
 | `)NODE` | an approval: they pass, or cannot judge it |
 
 RANGES are the distances between the bounds of `AddressRanges`, in hex, separated by dots.
@@ -63,6 +64,8 @@ class Findings(NamedTuple):
     objections: frozenset[str] = frozenset()
     approvals: frozenset[str] = frozenset()
     """The `node_id` of other nodes on probation, by this speaker's answer."""
+    grounds: frozenset[ProbeResults] = frozenset()
+    """For each objection, the Services that fail, and some that pass."""
 
 
 def with_findings(metadata: bytes, findings: Findings) -> bytes:
@@ -76,6 +79,7 @@ def with_findings(metadata: bytes, findings: Findings) -> bytes:
         (b"&", (f"{host.beside},{host.ip}" for host in findings.missed)),
         (b"$", (f"{host.beside},{host.ip}" for host in findings.reached)),
         (b"^", (f"{node}:{_fault_text(fault)}" for node, fault in findings.remembered)),
+        (b"(", map(_results_text, findings.grounds)),
     ):
         metadata = with_words(metadata, sign, texts)
     return metadata
@@ -98,8 +102,9 @@ def read_findings(metadata: bytes) -> Findings:
         missed=read(b"&", _read_host),
         reached=read(b"$", _read_host),
         is_on_probation=bool(words(metadata, b";")),
-        objections=words(metadata, b"("),
+        objections=frozenset(word for word in words(metadata, b"(") if ":" not in word),
         approvals=words(metadata, b")"),
+        grounds=read(b"(", _read_results),
     )
 
 

@@ -187,10 +187,13 @@ def fitness_of(by_node: Mapping[NodeName, bytes]) -> Fitness:
         segments=segments,
         without_placement=older,
     )
-    if Rules.SERVING not in common_rules(by_node.values()):
+    rules = common_rules(by_node.values())
+    if Rules.SERVING not in rules:
         return fitness
     faults = {name: report.findings.faults for name, report in reports.items()}
     unproven = frozenset(name for name, report in reports.items() if report.is_unproven)
+    if Rules.PROBATION in rules:  # such a fault says which of the routes wait
+        unproven -= {name for name in unproven if any(f.is_of_probation for f in faults[name])}
     return replace(fitness.with_faults(faults, segments), unproven=unproven)
 
 

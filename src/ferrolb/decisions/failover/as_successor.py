@@ -192,7 +192,8 @@ def _follow_working_owner(
     if not (_is_time_to_ask(ctx, ev, record.node, election) and await_start(ctx, ev)):
         return Standby()
     is_failback = is_able(record.node, election.verdict) and not ctx.groups.is_incomplete(ev.group)
-    if is_failback and ctx.failback_obstacle:
+    is_obstructed = any(ip in ctx.obstructed for ip in ev.group.addresses)
+    if is_failback and ctx.failback_obstacle and is_obstructed:
         ev.dependencies.append(FailbackObstacle())
         return Waiting(ctx.failback_obstacle)
     return _ask(ctx, ev, record)

@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import TYPE_CHECKING
 
+from ferrolb.model import NO_RANGES
+
 if TYPE_CHECKING:
     from ferrolb.decisions.failover.cluster import Cluster
     from ferrolb.decisions.failover.evidence import Evidence
@@ -17,7 +19,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.prober import Prober
     from ferrolb.decisions.failover.states import PeerAnnouncement
     from ferrolb.decisions.failover.takeovers import Takeovers
-    from ferrolb.model import NodeName
+    from ferrolb.model import AddressRanges, NodeName
     from ferrolb.protocols.records import Replica
 
 
@@ -51,6 +53,8 @@ class Context:
     """Whether this speaker has seen every Service."""
     failback_obstacle: str = ""
     """Why this node asks no owner for an address that the owner can keep; empty if it does."""
+    obstructed: AddressRanges = NO_RANGES
+    """The addresses for which `failback_obstacle` holds."""
     is_leaving: bool = False
     """Whether this speaker is about to exit."""
     muted: frozenset[str] = frozenset()

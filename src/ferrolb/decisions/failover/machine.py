@@ -106,7 +106,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.announcement import Announcement
     from ferrolb.decisions.failover.dependencies import Dependency
     from ferrolb.decisions.failover.speakers import Speaker
-    from ferrolb.model import IPAddress, MacAddress, NodeName
+    from ferrolb.model import AddressRanges, IPAddress, MacAddress, NodeName
     from ferrolb.protocols.arp_ndp import ArpBudget
     from ferrolb.protocols.records import NodeInterface
 
@@ -277,10 +277,12 @@ class Ownership:
         self._ctx.has_decided = True
         self._pending.decide_again(self._dependencies.users(Started()))
 
-    def set_failback_obstacle(self, obstacle: str) -> None:
-        """Set why this node leaves addresses with owners that can keep them; "" ends the wait."""
-        if obstacle != self._ctx.failback_obstacle:
-            self._ctx.failback_obstacle = obstacle
+    def set_failback_obstacle(self, obstacle: str, addresses: AddressRanges) -> None:
+        """Set why this node leaves these addresses with owners that can keep them; "" ends that."""
+        ctx = self._ctx
+        if (obstacle, addresses) != (ctx.failback_obstacle, ctx.obstructed):
+            ctx.failback_obstacle = obstacle
+            ctx.obstructed = addresses
             self._pending.decide_again(self._dependencies.users(FailbackObstacle()))
 
     def on_leaving(self) -> None:

@@ -33,8 +33,12 @@ class Peer(NamedTuple):
 
     @property
     def faults(self) -> list[Fault]:
-        """Its faults that have not ended."""
-        return [each for each in self.findings.faults if each.stage is not FaultStage.RECOVERING]
+        """The faults of its verdict that have not ended."""
+        return [
+            each
+            for each in self.findings.faults
+            if each.stage is not FaultStage.RECOVERING and not each.is_of_probation
+        ]
 
 
 @dataclass(slots=True)

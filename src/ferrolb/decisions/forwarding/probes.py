@@ -19,9 +19,8 @@ if TYPE_CHECKING:
     from ferrolb.decisions.forwarding.context import Context
     from ferrolb.decisions.forwarding.jobs import Syn
     from ferrolb.decisions.forwarding.lanes import Lane
-    from ferrolb.decisions.forwarding.probation import ProbationAnswer
-    from ferrolb.decisions.forwarding.samples import Sample
     from ferrolb.decisions.forwarding.segments import Segments
+    from ferrolb.decisions.forwarding.survey import ProbationAnswer
     from ferrolb.decisions.forwarding.trials import Batch, Trial
     from ferrolb.model import NodeName, PoolName, ProbeOutcome
 
@@ -56,7 +55,7 @@ class Probes:
         self._former: dict[NodeName, ProbedNode] = {}
         self._active: list[ProbedNode] = []  # the current ones, and owners whose speaker restarts
         self._singles: list[tuple[ProbedNode, Batch]] = []
-        self._round: dict[Trial, tuple[Sample, Batch]] = {}
+        self._round: dict[Trial, tuple[ProbedNode, Batch]] = {}
         self._sent_at: deque[float] = deque()
         self._passed_on: set[str] = set()  # the interfaces where a probe of the last round passed
         self.results: frozenset[ProbeResults] = frozenset()
@@ -107,20 +106,27 @@ class Probes:
     def end_round(self, replies: Iterator[Reply]) -> None:
         """Consume the replies to the probes that `begin_round` has returned."""
         self._passed_on = set()
-        for trial, (sample, batch) in self._round.items():
+        for trial, (node, batch) in self._round.items():
             own = [*islice(replies, len(batch.syns))]
             if Reply.PASSED in own:
                 self._passed_on.add(trial.target.interface)
                 self._segments.on_heard(trial.target.interface)
             elif trial.is_answering:
                 self._segments.on_doubt(trial.target.interface)
-            sample.record(batch, own, sent_at=self._sent_at[-1])
+            node.record(batch, own, sent_at=self._sent_at[-1])
         self._round = {}
 
     def answered(self, answer: ProbationAnswer) -> frozenset[str]:
         """Return the `node_id` of the nodes on probation that get this answer."""
         nodes = self._current.values()
-        return frozenset(node_id(node.name) for node in nodes if node.probation_answer is answer)
+        return frozenset(
+            node_id(node.name) for node in nodes if node.survey and node.survey.answer is answer
+        )
+
+    def grounds(self) -> frozenset[ProbeResults]:
+        """Return what each objection rests on."""
+        surveys = (node.survey for node in self._current.values() if node.survey)
+        return frozenset(filter(None, (survey.grounds() for survey in surveys)))
 
     def deserted(self) -> list[NodeName]:
         """Return the nodes that keep addresses without a speaker, but no longer serve."""
@@ -177,6 +183,5 @@ class Probes:
             if len(self._sent_at) + len(batch.syns) > limit:
                 return False
             self._sent_at += [self._ctx.now] * len(batch.syns)
-            lane = batch.trial.target.lane(node.name)
-            self._round[batch.trial] = (node.samples[lane], batch)
+            self._round[batch.trial] = (node, batch)
         return True

@@ -47,7 +47,7 @@ Addressing: TypeAlias = "Callable[[Target], tuple[Syn, Sequence[Syn]]]"
 """Returns a Service's probe through the node, and its probes through the controls."""
 
 
-class _Key(NamedTuple):
+class TrialKey(NamedTuple):
     """If one of these changes, earlier results are void: the nodes follow at different times."""
 
     ip: IPAddress
@@ -56,8 +56,9 @@ class _Key(NamedTuple):
     is_selective: bool
 
 
-def _key(target: Target) -> _Key:
-    return _Key(target.ip, target.port, target.is_local, target.is_selective)
+def trial_key(target: Target) -> TrialKey:
+    """Return what a trial's results are valid for."""
+    return TrialKey(target.ip, target.port, target.is_local, target.is_selective)
 
 
 class Sample:
@@ -66,8 +67,8 @@ class Sample:
     def __init__(self, lane: Lane, addressing: Addressing) -> None:
         self.lane = lane
         self._addressing = addressing
-        self._targets: dict[_Key, Target] = {}
-        self._replaced_at: dict[_Key, float] = {}
+        self._targets: dict[TrialKey, Target] = {}
+        self._replaced_at: dict[TrialKey, float] = {}
         self._turns = 0
         self._reviewed_at = -inf
         self.trials: list[Trial] = []
@@ -124,10 +125,17 @@ class Sample:
     def set_targets(self, targets: Iterable[Target], *, now: float) -> None:
         """Set the lane's Services that can be probed; there must be one."""
         before = set(self.trials)
-        self._targets = {_key(target): target for target in targets}
-        self.trials = [trial for trial in self.trials if _key(trial.target) in self._targets]
+        self._targets = {trial_key(target): target for target in targets}
+        self.trials = [trial for trial in self.trials if trial_key(trial.target) in self._targets]
         self._choose()
         if before != set(self.trials):
+            self.review(now=now)
+
+    def adopt(self, target: Target, *, now: float) -> None:
+        """Take in a Service that is known to pass, if the whole sample is silent."""
+        is_silent = all(trial.misses >= SILENT for trial in self.trials)
+        if is_silent and trial_key(target) not in (trial_key(each.target) for each in self.trials):
+            self.trials[-1] = Trial(target, *self._addressing(target), path=self.lane.path)
             self.review(now=now)
 
     def review(self, *, now: float) -> None:
@@ -191,11 +199,11 @@ class Sample:
         replaceable = self.trials if len(self._targets) > SIZE else []
         for trial in replaceable:
             if trial.is_answering:
-                self._replaced_at.pop(_key(trial.target), None)
+                self._replaced_at.pop(trial_key(trial.target), None)
             elif trial.misses >= SILENT and not (
-                trial.fails_alone or trial.objects or trial is self._trial_to_keep()
+                trial.fails_alone or trial is self._trial_to_keep()
             ):
-                self._replaced_at[_key(trial.target)] = now
+                self._replaced_at[trial_key(trial.target)] = now
         if self._replaced_at != before:
             self._choose()
 
@@ -209,9 +217,9 @@ class Sample:
 
     def _choose(self) -> None:
         """Fill the sample anew. Services that stay in it keep their trials."""
-        known = {_key(trial.target): trial for trial in self.trials}
+        known = {trial_key(trial.target): trial for trial in self.trials}
         kept = self._trial_to_keep()
-        chosen = [_key(kept.target)] if kept else []
+        chosen = [trial_key(kept.target)] if kept else []
         while len(chosen) < min(SIZE, len(self._targets)):
             chosen.append(self._best_addition(chosen))
         self.trials = []
@@ -225,14 +233,14 @@ class Sample:
                 trial.update(target, syn, controls)
             self.trials.append(trial)
 
-    def _best_addition(self, chosen: Sequence[_Key]) -> _Key:
+    def _best_addition(self, chosen: Sequence[TrialKey]) -> TrialKey:
         """Return the Service that is likeliest to pass, and least like the chosen ones."""
         policies = {key.is_local for key in chosen}
         namespaces = {self._targets[key].namespace for key in chosen}
         homes = {self._targets[key].homes for key in chosen}
-        current = {_key(trial.target) for trial in self.trials}
+        current = {trial_key(trial.target) for trial in self.trials}
 
-        def drawbacks(key: _Key) -> tuple[float, ...]:
+        def drawbacks(key: TrialKey) -> tuple[float, ...]:
             target = self._targets[key]
             return (
                 key in chosen,

@@ -52,7 +52,9 @@ def not_serving(
     """Return a finding if a node does not serve, or has not until lately; `ips` narrows that."""
     faults = [each for each in decisions.faults.get(node, ()) if ips is None or each.concerns(ips)]
     for fault in sorted(faults, key=lambda each: (not each.is_confirmed, *each[:3])):
-        if fault.stage is FaultStage.RECOVERING and not probation_lines(decisions, node):
+        if fault.stage is FaultStage.EXCUSED:
+            return of_nodes.NOT_SERVING_YET(node=node, cure=cure_of(fault))
+        if fault.stage is FaultStage.RECOVERING and not awaits_probes(decisions, node):
             return of_nodes.RECOVERING(node=node)
         if fault.is_confirmed and not _has_own_finding(decisions, node, fault):
             common = _describe_majority_failure(decisions, fault)
@@ -61,12 +63,29 @@ def not_serving(
     return None
 
 
-def probation_lines(decisions: Decisions, node: NodeName) -> list[Cause]:
-    """Return a line if failbacks to a node wait for probes, which is no fault."""
+def awaits_probes(
+    decisions: Decisions, node: NodeName, ips: Collection[IPAddress] | None = None
+) -> bool:
+    """Return whether a node on probation leaves addresses to others; `ips` narrows that."""
+    held = [each for each in decisions.faults.get(node, ()) if each.is_of_probation]
+    if held:
+        return ips is None or any(each.concerns(ips) for each in held)
     facts = decisions.facts.get(node)
-    if facts is None or not facts.fails_probation:
+    return facts is not None and facts.fails_probation  # a speaker of 0.10 holds back all
+
+
+def probation_lines(
+    decisions: Decisions, node: NodeName, ips: Collection[IPAddress] | None = None
+) -> list[Cause]:
+    """Return a line if failbacks to a node wait for probes; `ips` narrows that."""
+    if not awaits_probes(decisions, node, ips):
         return []
-    text = f"{node} has just started; addresses return once probes pass through it"
+    services = decisions.snapshot.services
+    waiting = [
+        key for key in services if awaits_probes(decisions, node, addresses_of(services[key]))
+    ]
+    whose = f" of {name_some(sorted(map(str, waiting)))}" if ips is None and waiting else ""
+    text = f"{node} has just started; addresses{whose} return once probes pass through it"
     return [Cause("failback", text)]
 
 
@@ -149,7 +168,7 @@ def _candidates(
         failing = frozenset(failed_interfaces(service, ips, eligibility)).union(
             node
             for node, faults in decisions.faults.items()
-            if any(fault.is_confirmed and fault.concerns(ips) for fault in faults)
+            if any(fault.is_shown and fault.concerns(ips) for fault in faults)
         )
         homes = endpoints.nodes if endpoints and service.is_local else None
         if (kind := (pool, eligibility.eligible, homes, failing)) not in seen:

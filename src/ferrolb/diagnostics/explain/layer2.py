@@ -112,7 +112,7 @@ class Layer2:
         ]
         if not states:
             for successor in successors:
-                causes += probation_lines(self._decisions, successor)
+                causes += probation_lines(self._decisions, successor, self._ips)
         names = self._snapshot.layer2.get(self._service.key, {}).get(node, ())
         if not names and facts:
             names = tuple(

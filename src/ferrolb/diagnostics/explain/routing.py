@@ -29,7 +29,7 @@ from ferrolb.diagnostics.explain.finding import (
     group_by_nodes,
     on_nodes,
 )
-from ferrolb.diagnostics.explain.forwarding import not_serving
+from ferrolb.diagnostics.explain.forwarding import awaits_probes, not_serving
 from ferrolb.diagnostics.explain.planned_work import draining_line
 from ferrolb.diagnostics.explain.programs import not_reported
 from ferrolb.diagnostics.explain.segment import starting
@@ -301,6 +301,8 @@ class Routing:
                 found = fault
             case WithholdReason.LOCAL_ENDPOINTS_TERMINATING:
                 found = of_nodes.PODS_TERMINATING(node=node)
+            case WithholdReason.NODE_NOT_SERVING if awaits_probes(decisions, node):
+                found = of_nodes.PROBES_STARTING(node=node)
             case WithholdReason.NODE_IN_MAINTENANCE:
                 found = of_nodes.IN_MAINTENANCE(node=node)
             case WithholdReason.NODE_PLUGIN_RESTARTING:

@@ -59,6 +59,7 @@ WORDS = {
     "$10.0.0.5,10.0.0.1": finding(reached={HOST}),
     ";probation": finding(is_on_probation=True),
     "(n": finding(objections={"n"}),
+    "(n:0.1a.6.1:7": finding(grounds={ProbeResults("n", RANGES, AddressRanges((7,)))}),
     ")n": finding(approvals={"n"}),
 }
 

@@ -53,6 +53,7 @@ def seconds_waited(*others, starts_for_s=0):
         ((APPROVES, SILENT), 60),
         ((APPROVES, OBJECTS), 300),
         ((OLDER, OBJECTS), 300),
+        ((SILENT, OBJECTS, SILENT), 300),
     ],
 )
 def test_how_long_a_failback_waits(others, seconds):

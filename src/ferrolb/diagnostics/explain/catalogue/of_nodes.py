@@ -127,6 +127,11 @@ NOT_SERVING = Entry(
     meaning="The [forwarding check](forwarding.md) has found a node that does not serve.",
     remedy="Repair what the finding names.",
 )
+NOT_SERVING_YET = NOT_SERVING.variant(
+    "node {node} has just started, and does not serve: probes fail through it, "
+    "while they pass through another node",
+    "wait if {node} is still booting; otherwise {cure}",
+)
 MOST_NOT_SERVING = NOT_SERVING.variant(
     "node {node} does not serve: {symptom}. Nothing moves, because most nodes fail: {common}",
     "look for one cause: the Pods' nodes, a NetworkPolicy, or a setting that these nodes share",

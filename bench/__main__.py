@@ -46,9 +46,9 @@ The case `trouble` runs only if it is named, and alone. It measures what bench/t
 lacks for the present code, and writes its table into the page. With --quick or --runs, its results
 go to the folder of --results instead, and no page is written unless it is named.
 \b
-The case `planned` also runs only alone. It replaces the samples of the chosen columns and events in
-bench/planned/results.jsonl, and writes its tables into both pages. With --quick, it changes
-neither. Its timelines go to the folder of --results.
+The case `planned` also runs only alone. It measures what bench/planned/results.jsonl lacks for the
+present code, in the chosen columns and events, and writes its tables into both pages. With --quick,
+it changes neither, and keeps no earlier samples. Its timelines go to the folder of --results.
 """,
 )
 @click.option(
@@ -76,13 +76,11 @@ neither. Its timelines go to the folder of --results.
     type=click.Choice([product.value for product in Product], case_sensitive=False),
     help="Of `trouble`: measure only this one.",
 )
-@click.option("--anew", is_flag=True, help="Of `trouble`: replace the kept results.")
+@click.option("--anew", is_flag=True, help="Of `trouble` and `planned`: replace the kept results.")
 @click.option(
     "--labs",
     type=click.IntRange(1, 16),
-    default=trouble.LABS,
-    show_default=True,
-    help="Of `trouble`: how many run at a time.",
+    help=f"How many run at a time, of `trouble` (default {trouble.LABS}) and `planned` (1).",
 )
 @click.option(
     "--column",
@@ -96,7 +94,7 @@ neither. Its timelines go to the folder of --results.
     "events",
     type=click.Choice(list(EVENTS)),
     multiple=True,
-    help="Of `planned`: only these events, in this order; one may be named several times.",
+    help="Of `planned`: only this event; may be repeated.",
 )
 @click.option(
     "--image",
@@ -125,7 +123,7 @@ def main(  # noqa: PLR0913 - one for each option
     rows: tuple[str, ...],
     product: str | None,
     anew: bool,
-    labs: int,
+    labs: int | None,
     columns: tuple[str, ...],
     events: tuple[str, ...],
     image: Path | None,
@@ -147,19 +145,23 @@ def main(  # noqa: PLR0913 - one for each option
             products=_products(product),
             runs=runs or sizes.faults,
             is_anew=anew,
-            labs=labs,
+            labs=labs or trouble.LABS,
             metallb=metallb,
         )
         if quick or runs:
             _trouble(plan, Results(results / "trouble.jsonl"), page, kept_only=kept_only)
         _trouble(plan, Results(PUBLISHED), page or PAGE, kept_only=kept_only)
-    if TROUBLE in cases or rows or product or anew:
-        raise click.UsageError("`trouble` runs alone, and only it has --row, --product and --anew")
+    if TROUBLE in cases or rows or product or (anew and cases != (PLANNED,)):
+        raise click.UsageError(
+            "`trouble` runs alone, and only it has --row and --product; `planned` also has --anew"
+        )
     if cases == (PLANNED,):
         work = planned_work.Plan(
             columns=[] if kept_only else _columns(columns),
-            events=events or (["scale"] if quick else list(EVENTS)),
+            events=list(dict.fromkeys(events or (["scale"] if quick else EVENTS))),
             runs=runs or 1,
+            is_anew=anew or quick,
+            labs=labs or 1,
             image=image,
             timelines=results,
         )
@@ -231,7 +233,7 @@ def _planned(plan: planned_work.Plan, path: Path, page: Path | None) -> NoReturn
             measurements=PAGE.with_name("measurements.md").read_text(encoding="utf-8"),
         )
         _write_pages(page, present, samples)
-    click.echo("failed requests / connections broken while their Pod ran (after it had stopped)\n")
+    click.echo("requests without a whole answer\n")
     click.echo("\n\n".join(planned_table.to_parts(samples).values()))
     sys.exit(not is_complete)
 

@@ -20,7 +20,7 @@ spec:
             matchLabels: {app: web}
       containers:
         - name: web
-          image: localhost/backend:1
+          image: localhost/graceful:1
           resources:
             requests: {cpu: 100m}
           readinessProbe:

@@ -1,145 +1,149 @@
-"""The program on the lab's client. It prints a note in JSON for each loss.
+"""The program on the lab's client. It prints a note in JSON for each request that fails.
 
-Its argument is a column's name. Each line of its input has the name and IP of a new Pod.
-It ends with its input.
+Its argument is a column's name. It ends with its input.
 """
 
 import asyncio
 import itertools
-import math
 import os
-import re
 import resource
 import socket
 import struct
 import sys
-from collections.abc import Callable, Coroutine
-from contextlib import closing, suppress
-from functools import partial
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import contextmanager, suppress
 from typing import Final
 
 import msgspec
 
 from bench.planned.columns import COLUMNS
 from bench.planned.notes import Kind, Note, clock, now
-from bench.planned.targets import POD_PORT, PORT, Target, targets_of
+from bench.planned.targets import PORT, targets_of
 from ferrolb.platform.timeouts import timeout
 
-SILENCE_S: Final = 7.0
-"""Breaks a connection. TCP has repeated the request five times by then."""
-_FIRST_ANSWER_S: Final = 2.5
-"""Allows for a repeated SYN."""
+_PATIENCE_S: Final = 2.5
+"""The longest silence during a request. Allows for a repeated SYN."""
 _REQUEST_EVERY_S: Final = 0.25
-_SESSION_EVERY_S: Final = 0.5
-_SESSION_REQUESTS: Final = 4
-_LASTING: Final = 10
-_PAUSE_S: Final = 1.0
+_DOWNLOAD_EVERY_S: Final = 0.5
+_KEPT_ALIVE: Final = 10
+_PAUSE_S: Final = 2.0
 """Between two requests on a connection."""
+NOTICING_S: Final = _PAUSE_S + _PATIENCE_S
+"""So long after a fault, the client has used each connection, and given up those that hang."""
 _PORTS: Final = range(1024, 65536)
 """Used in turn: a node may refuse a port that it remembers from the last two minutes."""
 _NICENESS: Final = -10
 """On a busy machine, the client's own delays shall not count as losses."""
 
-_REQUEST: Final = b"GET / HTTP/1.1\r\nHost: bench\r\n\r\n"
-_POD: Final = re.compile(rb'"pod":"([^"]+)"')
+_END: Final = b"end"
+"""The last bytes of each answer of `server.go`."""
 _NO_LINGER: Final = struct.pack("ii", 1, 0)
 
-
-class _Client:
-    def __init__(self, tasks: asyncio.TaskGroup) -> None:
-        self._tasks = tasks
-        self._ports = {"TCP": itertools.cycle(_PORTS), "UDP": itertools.cycle(_PORTS)}
-
-    async def use(self, target: Target) -> None:
-        """Start the single requests, short sessions and lasting connections of an address."""
-        start = self._tasks.create_task
-        talk = partial(self._talk, target)
-        start(self._every(_REQUEST_EVERY_S, partial(talk, "TCP", 1)))
-        start(self._every(_SESSION_EVERY_S, partial(talk, "TCP", _SESSION_REQUESTS)))
-        if target.has_udp:
-            start(self._every(_REQUEST_EVERY_S, partial(talk, "UDP", 1)))
-        for _ in range(_LASTING):
-            start(self._stay_connected(target))
-            await asyncio.sleep(_PAUSE_S / _LASTING)
-
-    async def _every(self, period_s: float, act: Callable[[], Coroutine[None, None, None]]) -> None:
-        while True:
-            self._tasks.create_task(act())
-            await asyncio.sleep(period_s)
-
-    async def _stay_connected(self, target: Target) -> None:
-        while True:
-            await self._talk(target, "TCP", math.inf)
-            await asyncio.sleep(_PAUSE_S)
-
-    async def _talk(self, target: Target, transport: str, requests: float) -> None:
-        """Send so many requests from a new port, or until one gets no answer."""
-        opened = asked = now()
-        pod = ""
-        with self._open(target, transport) as channel:
-            port = channel.getsockname()[1]
-            try:
-                async with timeout(_FIRST_ANSWER_S):
-                    await asyncio.get_running_loop().sock_connect(channel, (target.ip, PORT))
-                    pod = await _ask(channel)
-                while requests > 1:
-                    requests -= 1
-                    await asyncio.sleep(_PAUSE_S)
-                    asked = now()
-                    async with timeout(SILENCE_S):
-                        await _ask(channel)
-            except (OSError, EOFError) as error:
-                kind = Kind.BROKEN if pod else Kind.FAILED
-                text = f"{transport} port {port}, opened {clock(opened)}: {error!r}"
-                _tell(Note(kind, target.name, text, pod=pod, at=asked))
-
-    def _open(self, target: Target, transport: str) -> socket.socket:
-        family = socket.AF_INET if target.family == 4 else socket.AF_INET6
-        kind = socket.SOCK_STREAM if transport == "TCP" else socket.SOCK_DGRAM
-        channel = socket.socket(family, kind | socket.SOCK_NONBLOCK)
-        channel.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _NO_LINGER)
-        while True:
-            with suppress(OSError):  # a lasting connection has this port
-                channel.bind(("", next(self._ports[transport])))
-                return channel
+_PORTS_IN_TURN: Final = {
+    kind: itertools.cycle(_PORTS) for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM)
+}
 
 
-async def _ask(channel: socket.socket) -> str:
-    """Return the name of the Pod that answers."""
-    loop = asyncio.get_running_loop()
-    await loop.sock_sendall(channel, _REQUEST)
-    answer = b""
-    while not (found := _POD.search(answer)):
-        part = await loop.sock_recv(channel, 4096)
-        if not part:
+class Client:
+    """Uses one address. Each request either gets its whole answer, or is told as lost."""
+
+    def __init__(self, name: str, address: tuple[str, int], tell: Callable[[Note], None]) -> None:
+        self._name = name
+        self._address = address
+        self._tell = tell
+
+    async def request(self) -> None:
+        """Send one request on a new connection."""
+        with self._channel("new connection") as channel:
+            await self._begin(channel)
+
+    async def datagram(self) -> None:
+        """Send one request by UDP, from a new port."""
+        with self._channel("UDP", socket.SOCK_DGRAM) as channel:
+            await self._begin(channel)
+
+    async def download(self) -> None:
+        """Fetch a long answer on a new connection."""
+        with self._channel("download") as channel:
+            await self._begin(channel, b"/download")
+
+    async def keep_alive(self, pause_s: float = _PAUSE_S) -> bool:
+        """Use one connection; return True if the server closed it between two requests."""
+        with self._channel("keep-alive") as channel:
+            await self._begin(channel)
+            while True:
+                await asyncio.sleep(pause_s)
+                if not await _ask(channel, b"/"):
+                    return True
+        return False
+
+    async def _begin(self, channel: socket.socket, path: bytes = b"/") -> None:
+        async with timeout(_PATIENCE_S):
+            await asyncio.get_running_loop().sock_connect(channel, self._address)
+        if not await _ask(channel, path):
             raise EOFError
-        answer += part
-    return found[1].decode()
+
+    @contextmanager
+    def _channel(self, use: str, kind: int = socket.SOCK_STREAM) -> Iterator[socket.socket]:
+        """Yield a socket with a new port. An error on it ends the block, and is one loss."""
+        family = socket.AF_INET6 if ":" in self._address[0] else socket.AF_INET
+        opened = now()
+        with socket.socket(family, kind | socket.SOCK_NONBLOCK) as channel:
+            channel.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _NO_LINGER)
+            for port in _PORTS_IN_TURN[kind]:
+                with suppress(OSError):  # a kept-alive connection has this port
+                    channel.bind(("", port))
+                    break
+            try:
+                yield channel
+            except (OSError, EOFError) as error:
+                text = f"{use}, port {port}, opened {clock(opened)}: {error!r}"
+                self._tell(Note(Kind.LOST, self._name, text))
 
 
-async def _await_stop(pod: str, ip: str) -> None:
-    """Tell when a Pod closes an idle, direct connection; the API knows only seconds later."""
-    reader, writer = await asyncio.open_connection(ip, POD_PORT)
-    with closing(writer), suppress(ConnectionResetError):
-        await reader.read()
-    _tell(Note(Kind.STOP, pod))
+async def _ask(channel: socket.socket, path: bytes) -> bool:
+    """Read a whole answer; return False if the server has closed in good order instead."""
+    loop = asyncio.get_running_loop()
+    await loop.sock_sendall(channel, b"GET %s HTTP/1.1\r\nHost: bench\r\n\r\n" % path)
+    tail = b""
+    while tail != _END:
+        async with timeout(_PATIENCE_S):
+            part = await loop.sock_recv(channel, 65536)
+        if not part:
+            if tail:
+                raise EOFError
+            return False
+        tail = (tail + part)[-len(_END) :]
+    return True
 
 
-def _tell(note: Note) -> None:
+def _print(note: Note) -> None:
     print(msgspec.json.encode(note).decode(), flush=True)
 
 
-async def _run(targets: list[Target]) -> None:
+async def _run(column: str) -> None:
+    async def every(period_s: float, act: Callable[[], Coroutine[None, None, None]]) -> None:
+        while True:
+            tasks.create_task(act())
+            await asyncio.sleep(period_s)
+
+    async def stay_connected(client: Client, *, after_s: float) -> None:
+        await asyncio.sleep(after_s)
+        while True:
+            if not await client.keep_alive():
+                await asyncio.sleep(_PAUSE_S)
+
     async with asyncio.TaskGroup() as tasks:
-        client = _Client(tasks)
-        for target in targets:
-            tasks.create_task(client.use(target))
-        lines = asyncio.StreamReader()
-        protocol = asyncio.StreamReaderProtocol(lines)
-        await asyncio.get_running_loop().connect_read_pipe(lambda: protocol, sys.stdin)
-        async for line in lines:
-            pod, ip = line.decode().split()
-            tasks.create_task(_await_stop(pod, ip))
+        start = tasks.create_task
+        for target in targets_of(COLUMNS[column]):
+            client = Client(target.name, (target.ip, PORT), _print)
+            start(every(_REQUEST_EVERY_S, client.request))
+            start(every(_DOWNLOAD_EVERY_S, client.download))
+            if target.has_udp:
+                start(every(_REQUEST_EVERY_S, client.datagram))
+            for turn in range(_KEPT_ALIVE):
+                start(stay_connected(client, after_s=turn * _PAUSE_S / _KEPT_ALIVE))
+        await asyncio.to_thread(sys.stdin.read)
         sys.exit()
 
 
@@ -148,7 +152,7 @@ def main() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     with suppress(PermissionError):
         os.nice(_NICENESS)
-    asyncio.run(_run(targets_of(COLUMNS[sys.argv[1]])))
+    asyncio.run(_run(sys.argv[1]))
 
 
 if __name__ == "__main__":

@@ -9,6 +9,8 @@ from bench.planned.targets import Target
 
 _OFF_S: Final = 10
 """Long enough for either product's speakers to notice."""
+_DRAINED_S: Final = 5
+"""After a drain: the drained Pod's clients connect again before the node goes."""
 _PAUSE_S: Final = 6
 """After a node is back, or after scaling."""
 
@@ -21,6 +23,13 @@ class Event(NamedTuple):
 def _rollout(scene: Scene) -> None:
     scene.kubectl("rollout", "restart", "deployment/web")
     scene.kubectl("rollout", "status", "deployment/web", TIMEOUT)
+
+
+def _replace(scene: Scene) -> None:
+    for node in scene.nodes:
+        scene.kubectl("delete", "pod", scene.replica(node).name, TIMEOUT)
+        scene.await_replicas()
+        scene.replica(node)  # a successor on another node would be another event
 
 
 def _scale(scene: Scene) -> None:
@@ -45,6 +54,7 @@ def _night(scene: Scene) -> None:
 
 def _drain(scene: Scene, node: str) -> None:
     scene.kubectl("drain", node, "--ignore-daemonsets", "--delete-emptydir-data", TIMEOUT)
+    time.sleep(_DRAINED_S)
 
 
 def _reboot_and_uncordon(scene: Scene, node: str) -> None:
@@ -59,6 +69,7 @@ def _reboot_and_uncordon(scene: Scene, node: str) -> None:
 
 EVENTS: Final = {
     "rollout": Event("a rollout", _rollout),
+    "replace": Event("Pods replaced on their nodes", _replace),
     "scale": Event("scaling 3, 1, 3", _scale),
     "abrupt": Event("a reboot, network first", _abrupt),
     "night": Event("a patch night", _night),

@@ -12,7 +12,8 @@ from typing import Final
 from bench import real_nodes
 from bench.labs import running_lab
 from bench.objects import POOL_NAMESPACE
-from bench.planned.columns import Column
+from bench.planned.builds import Build, pack_server
+from bench.planned.columns import COLUMNS, Column
 from bench.planned.objects import configuration, services
 from bench.planned.router import start_router
 from bench.programs import ROOT
@@ -30,13 +31,14 @@ _NODE_WEIGHTS: Final = {"cpu.shares": "5120", "cpu.weight": "500"}
 
 
 @contextmanager
-def installed(column: Column, *, image: Path, manifest: Path) -> Iterator[Lab]:
-    """Run the lab until the block ends. Its Services may not be announced yet."""
-    with tempfile.TemporaryDirectory(prefix="ferrolb-bench-") as name:
-        folder = Path(name)
-        customized = _customize(column, manifest=manifest, folder=folder)
-        options = real_nodes.node_options(folder, image)
-        options = replace(options, name="bench-planned", kube_proxy_mode=ProxyMode.IPTABLES)
+def installed(name: str, build: Build) -> Iterator[Lab]:
+    """Run a column's lab until the block ends. Its Services may not be announced yet."""
+    column = COLUMNS[name]
+    with tempfile.TemporaryDirectory(prefix="ferrolb-bench-") as temporary:
+        folder = Path(temporary)
+        customized = _customize(column, manifest=build.manifest, folder=folder)
+        options = real_nodes.node_options(folder, build.image, pack_server(folder))
+        options = replace(options, name=f"bench-{name}", kube_proxy_mode=ProxyMode.IPTABLES)
         with running_lab(options) as lab:
             _weigh_nodes(lab)
             start_router(lab, has_bfd=column.follows_manual)

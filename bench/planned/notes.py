@@ -13,17 +13,11 @@ class Kind(StrEnum):
     STEP = "step"
     POD = "pod"
     """A Pod has changed in the API."""
-    STOP = "stop"
-    """A Pod's server has ended."""
     MOVE = "move"
     WARNING = "warning"
     LOG = "log"
-    FAILED = "FAILED"
-    """The first request from a port got no answer."""
-    BROKEN = "BROKEN"
-    """A later request on a connection got no answer."""
-    ENDED = "ended"
-    """Like `BROKEN`, but the connection's Pod had stopped."""
+    LOST = "LOST"
+    """The client has given up a request."""
 
 
 def now() -> datetime:
@@ -40,11 +34,7 @@ class Note(msgspec.Struct, frozen=True):
     subject: str
     """The name of an address, a Pod or a node; for a step or Warning, what it is."""
     text: str = ""
-    pod: str = ""
-    """The Pod that had served a broken connection."""
     at: datetime = msgspec.field(default_factory=now)
-    """For a loss, when the unanswered request was sent."""
 
     def __str__(self) -> str:
-        served = f"; Pod {self.pod}" if self.pod else ""
-        return f"{clock(self.at)} {self.kind:7} {self.subject} {self.text}{served}".rstrip()
+        return f"{clock(self.at)} {self.kind:7} {self.subject} {self.text}".rstrip()

@@ -1,12 +1,11 @@
 """The samples, in a file with one line for each."""
 
-from collections.abc import Sequence
+import threading
+from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
 import msgspec
-
-from bench.planned.counting import Losses
 
 PUBLISHED: Final = Path(__file__).with_name("results.jsonl")
 """The samples of the manual's tables. With them, one column can be measured without the others."""
@@ -18,14 +17,16 @@ class Sample(msgspec.Struct, frozen=True, kw_only=True):
     column: str
     event: str
     version: str
+    source: str
+    """Changes with the product's code."""
     date: str
     took_s: int
     cores: int
-    load: float
-    """The machine's load average in the event's last minute."""
+    busy_cores: float
+    """How many of them were busy on average, with whatever work."""
     warnings: list[str]
-    losses: dict[str, Losses]
-    """By the name of the address."""
+    lost: dict[str, int]
+    """The requests without a whole answer, by the name of the address."""
 
 
 class Results:
@@ -33,19 +34,22 @@ class Results:
 
     def __init__(self, path: Path) -> None:
         self._path = path
+        self._lock = threading.RLock()
 
     def read(self) -> list[Sample]:
-        lines = self._path.read_bytes() if self._path.exists() else b""
+        with self._lock:
+            lines = self._path.read_bytes() if self._path.exists() else b""
         return msgspec.json.Decoder(Sample).decode_lines(lines)
 
-    def put(self, samples: Sequence[Sample]) -> None:
-        """Keep these in place of all earlier samples of the same column and event."""
-        replaced = {_key(sample) for sample in samples}
-        kept = [sample for sample in self.read() if _key(sample) not in replaced]
-        lines = msgspec.json.Encoder().encode_lines(sorted([*kept, *samples], key=_key))
+    def add(self, sample: Sample) -> None:
+        with self._lock:
+            self._write([*self.read(), sample])
+
+    def drop(self, is_dropped: Callable[[Sample], bool]) -> None:
+        with self._lock:
+            self._write([sample for sample in self.read() if not is_dropped(sample)])
+
+    def _write(self, samples: list[Sample]) -> None:
+        samples.sort(key=lambda sample: (sample.column, sample.event))
         self._path.parent.mkdir(parents=True, exist_ok=True)
-        self._path.write_bytes(lines)
-
-
-def _key(sample: Sample) -> tuple[str, str]:
-    return sample.column, sample.event
+        self._path.write_bytes(msgspec.json.Encoder().encode_lines(samples))

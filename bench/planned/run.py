@@ -1,17 +1,18 @@
-"""Measures columns, each in a lab of its own; one that fails does not end the run."""
+"""Measures the missing samples, each column in a lab of its own; one that fails ends no other."""
 
-import os
 import tempfile
+import threading
 import traceback
+from collections import Counter
 from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.machine import machine
+from bench.machine import BusyTime, machine
 from bench.planned.builds import Build, make_build
 from bench.planned.columns import COLUMNS
-from bench.planned.counting import count
 from bench.planned.events import EVENTS
 from bench.planned.installing import installed
 from bench.planned.notes import Kind, Note, now
@@ -31,6 +32,10 @@ class Plan:
     columns: Sequence[str]
     events: Sequence[str]
     runs: int
+    is_anew: bool
+    """Otherwise the samples of the same code are kept, and count as runs."""
+    labs: int
+    """How many columns are measured at a time."""
     image: Path | None
     """FerroLB's; None builds it from the present code."""
     timelines: Path
@@ -38,67 +43,91 @@ class Plan:
 
 
 def run(plan: Plan, results: Results) -> bool:
-    """Measure and save the samples; return whether all were taken."""
-    is_complete = True
-    products = {COLUMNS[column].product for column in plan.columns}
-    with tempfile.TemporaryDirectory(prefix="ferrolb-bench-") as folder:
-        builds = {one: make_build(one, Path(folder), image=plan.image) for one in products}
-        for column in plan.columns:
-            try:
-                _measure_column(column, builds[COLUMNS[column].product], plan, results)
-            except Exception:  # noqa: BLE001 - the other columns are worth their time
+    """Complete the results; return whether all samples were taken."""
+    stopping = threading.Event()
+
+    def measure(column: str) -> bool:
+        build = builds[COLUMNS[column].product]
+        try:
+            _measure_column(column, build, plan, results, stopping)
+        except Exception:  # noqa: BLE001 - the other columns are worth their time
+            if not stopping.is_set():
                 Progress().tell(f"{column} failed:\n{traceback.format_exc()}")
-                is_complete = False
-    return is_complete
+            return False
+        return True
+
+    products = {COLUMNS[column].product for column in plan.columns}
+    with (
+        tempfile.TemporaryDirectory(prefix="ferrolb-bench-") as folder,
+        ThreadPoolExecutor(plan.labs) as pool,
+    ):
+        builds = {one: make_build(one, Path(folder), image=plan.image) for one in products}
+        try:
+            outcomes = list(pool.map(measure, plan.columns))
+        finally:
+            stopping.set()
+    return all(outcomes)
 
 
-def _measure_column(column: str, build: Build, plan: Plan, results: Results) -> None:
+def _measure_column(
+    column: str, build: Build, plan: Plan, results: Results, stopping: threading.Event
+) -> None:
+    def is_replaced(sample: Sample) -> bool:
+        is_wanted = sample.column == column and sample.event in plan.events
+        return is_wanted and (plan.is_anew or sample.source != build.source)
+
+    results.drop(is_replaced)
+    done = Counter(sample.event for sample in results.read() if sample.column == column)
+    missing = [event for turn in range(plan.runs) for event in plan.events if done[event] <= turn]
+    if not missing:
+        return
     progress = Progress()
     path = plan.timelines / f"planned-{column}-{now():%Y%m%d-%H%M%S}.txt"
     progress.tell(f"{column}: installing {build.version}; the timeline will be in {path}")
-    samples = []
-    with _scene(column, build, path) as scene:
-        for event in plan.runs * list(plan.events):
+    with _scene(column, build, path, stopping) as scene:
+        for event in missing:
             progress.step(f"{column}, {event}")
-            sample = _measure_event(scene, column=column, event=event, version=build.version)
-            samples.append(sample)
-            results.put(samples)
-            scene.timeline.write()
+            sample = _measure_event(scene, column=column, event=event, build=build)
+            results.add(sample)
             progress.tell(to_report(sample))
 
 
 @contextmanager
-def _scene(column: str, build: Build, path: Path) -> Iterator[Scene]:
-    with installed(COLUMNS[column], image=build.image, manifest=build.manifest) as lab:
+def _scene(column: str, build: Build, path: Path, stopping: threading.Event) -> Iterator[Scene]:
+    with installed(column, build) as lab:
         timeline = Timeline(lab, path)
         with closing(Watchers(lab, column, timeline)) as watchers:
             try:
-                yield Scene(lab, watchers, timeline)
+                yield Scene(lab, watchers, timeline, stopping)
             finally:
                 timeline.write()
 
 
-def _measure_event(scene: Scene, *, column: str, event: str, version: str) -> Sample:
+def _measure_event(scene: Scene, *, column: str, event: str, build: Build) -> Sample:
     scene.await_speakers()
     scene.spread_replicas()
     scene.await_calm()
 
-    start = now()
+    start, before = now(), BusyTime.now()
     scene.timeline.add(Note(Kind.BEGIN, event))
     EVENTS[event].act(scene)
     scene.await_replicas()
     scene.await_calm()
     scene.timeline.add(Note(Kind.END, event))
+    notes, after = scene.timeline.since(start), BusyTime.now()
+    scene.timeline.write()
 
-    notes = scene.timeline.since(start)
+    took_s = after.at - before.at
+    lost = Counter(note.subject for note in notes if note.kind is Kind.LOST)
     return Sample(
         column=column,
         event=event,
-        version=version,
+        version=build.version,
+        source=build.source,
         date=f"{start:%Y-%m-%d}",
-        took_s=round((now() - start).total_seconds()),
+        took_s=round(took_s),
         cores=int(machine()["cores"]),
-        load=round(os.getloadavg()[0], 1),
+        busy_cores=round((after.machine_s - before.machine_s) / took_s, 1),
         warnings=[f"{note.subject} {note.text}" for note in notes if note.kind is Kind.WARNING],
-        losses=count(notes, (target.name for target in targets_of(COLUMNS[column]))),
+        lost={target.name: lost[target.name] for target in targets_of(COLUMNS[column])},
     )

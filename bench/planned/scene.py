@@ -1,11 +1,12 @@
 """What an administrator does to the cluster, and waits for."""
 
+import threading
 import time
 from collections.abc import Callable
 from typing import Final
 
 from bench import real_nodes
-from bench.planned.client import SILENCE_S
+from bench.planned.client import NOTICING_S
 from bench.planned.notes import Kind, Note
 from bench.planned.targets import Target
 from bench.planned.timeline import Timeline
@@ -17,8 +18,7 @@ from ferrolb.sandbox.lab import Lab
 TIMEOUT: Final = f"--timeout={real_nodes.WAIT_S}s"
 REPLICAS: Final = 3
 
-_CALM_S: Final = SILENCE_S + 2
-"""By then, the client has used each connection again, and has given up those that hang."""
+_CALM_S: Final = NOTICING_S + 0.5
 _STOPPING_S: Final = 3
 """Between the containers' SIGTERM and the loss of power."""
 _SPREADING_ATTEMPTS: Final = 5
@@ -30,11 +30,14 @@ _FORGET_CONNECTIONS: Final = "nft flush ruleset; conntrack -F; conntrack -F -f i
 class Scene:
     """A cluster whose Services are in use. Each action goes into the timeline."""
 
-    def __init__(self, lab: Lab, watchers: Watchers, timeline: Timeline) -> None:
+    def __init__(
+        self, lab: Lab, watchers: Watchers, timeline: Timeline, stopping: threading.Event
+    ) -> None:
         self.nodes = [node.name for node in lab.status().nodes]
         self.timeline = timeline
         self._lab = lab
         self._watchers = watchers
+        self._stopping = stopping
 
     def kubectl(self, *words: str) -> None:
         self._step(f"kubectl {' '.join(words)}")
@@ -48,6 +51,13 @@ class Scene:
     def speaker(self, node: str) -> Pod:
         [pod] = (pod for pod in self._watchers.pods("speaker") if pod.node == node)
         return pod
+
+    def replica(self, node: str) -> Pod:
+        """Return a node's replica; raise unless it has exactly one."""
+        pods = [pod for pod in self._watchers.pods("web") if pod.node == node]
+        if len(pods) != 1:
+            raise BenchError(f"{node} has {len(pods)} replicas")
+        return pods[0]
 
     def stop_programs(self, node: str) -> None:
         """Stop the kubelet and then the containers, as systemd does."""
@@ -82,7 +92,7 @@ class Scene:
         self._await("nothing moves or fails", lambda: self.timeline.calm_s > _CALM_S)
 
     def spread_replicas(self) -> None:
-        """Give each node one replica; a drain leaves its node without any."""
+        """Give each node one replica; a drain leaves its node without any. Not measured."""
         for _ in range(_SPREADING_ATTEMPTS):
             self.await_replicas()
             pods = self._watchers.pods("web")
@@ -90,7 +100,7 @@ class Scene:
             surplus = [pod.name for pod in pods if pod != kept[pod.node]]
             if not surplus:
                 return
-            self.kubectl("delete", "pod", *surplus, TIMEOUT)
+            self.kubectl("delete", "pod", *surplus, "--grace-period=1", TIMEOUT)
         raise BenchError("the scheduler does not spread the replicas")
 
     def _has_all_routes(self) -> bool:
@@ -108,6 +118,8 @@ class Scene:
 
     def _await(self, what: str, is_so: Callable[[], bool]) -> None:
         def is_seen() -> bool:
+            if self._stopping.is_set():
+                raise BenchError("interrupted")
             self._watchers.check()
             return is_so()
 

@@ -5,12 +5,11 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
-from bench.planned.counting import judged
 from bench.planned.notes import Kind, Note
 from ferrolb.sandbox.lab import Lab
 from ferrolb.sandbox.lab.nodes.disks import DISKS
 
-_UNREST: Final = {Kind.STEP, Kind.STOP, Kind.MOVE, Kind.FAILED, Kind.BROKEN}
+_UNREST: Final = {Kind.STEP, Kind.POD, Kind.MOVE, Kind.LOST}
 
 
 class Timeline:
@@ -25,7 +24,7 @@ class Timeline:
 
     @property
     def calm_s(self) -> float:
-        """For how long nothing has been done, moved or lost."""
+        """For how long nothing has been done, changed, moved or lost."""
         return time.monotonic() - self._unrest
 
     def add(self, note: Note) -> None:
@@ -40,7 +39,7 @@ class Timeline:
         """Write all notes and the speakers' logs, in the order of their times."""
         self._read_logs()
         notes = sorted([*self._notes, *self._logged], key=lambda note: note.at)
-        text = "".join(f"{note}\n" for note in judged(notes))
+        text = "".join(f"{note}\n" for note in notes)
         self._path.parent.mkdir(parents=True, exist_ok=True)
         self._path.write_text(text, encoding="utf-8")
 

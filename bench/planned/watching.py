@@ -5,7 +5,6 @@ import subprocess
 import sys
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import suppress
 from typing import Final, NamedTuple
 
 import msgspec
@@ -62,7 +61,7 @@ class Watchers:
         self._follow_places("client", "neigh")
         self._follow_places("router", "route")
         client = [sys.executable, "-m", "bench.planned.client", column]
-        self._client = self._follow(lab.enter_argv("client", client), self._on_client)
+        self._follow(lab.enter_argv("client", client), self._on_client)
         self._watch(["pods", "--output-watch-events"], _POD_FIELDS, self._on_pod)
         self._watch(["events", "--field-selector=type=Warning"], _EVENT_FIELDS, self._on_warning)
 
@@ -80,13 +79,12 @@ class Watchers:
     def close(self) -> None:
         """End the programs. Those that `nsenter` leaves behind end with the lab."""
         for process in self._readers:
-            with suppress(BrokenPipeError):
-                process.stdin.close()
+            process.stdin.close()
             process.terminate()
             process.wait()
         self._threads.shutdown(wait=False)
 
-    def _follow(self, argv: Sequence[str], on_line: Callable[[str], None]) -> subprocess.Popen[str]:
+    def _follow(self, argv: Sequence[str], on_line: Callable[[str], None]) -> None:
         pipe = subprocess.PIPE
         process = subprocess.Popen(
             argv, stdin=pipe, stdout=pipe, text=True, cwd=ROOT, env=with_our_programs()
@@ -97,7 +95,6 @@ class Watchers:
                 on_line(line.strip())
 
         self._readers[process] = self._threads.submit(read)
-        return process
 
     def _follow_places(self, host: str, table: str) -> None:
         script = f"ip -o monitor {table} & ip -o -4 {table}; ip -o -6 {table}; wait"
@@ -135,8 +132,6 @@ class Watchers:
             return
         self._pods[name] = pod
         self._timeline.add(Note(Kind.POD, name, f"on {node} is {state} {ip}"))
-        if name.startswith("web") and state == "ready":
-            print(name, ip, file=self._client.stdin, flush=True)
 
     def _on_warning(self, line: str) -> None:
         if found := _OUR_WARNING.match(line):

@@ -70,7 +70,7 @@ def _cell(runs: Sequence[Sample], names: Sequence[str], theirs: Sequence[int]) -
     """Return the range of the runs, in bold if each lost more than any of MetalLB's."""
     totals = _totals(runs, names)
     if not totals:
-        return "not supported" if runs else "not measured"
+        return "not supported" if runs else "?"
     return f"**{_span(totals)}**" if theirs and min(totals) > max(theirs) else _span(totals)
 
 

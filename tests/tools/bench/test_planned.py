@@ -137,7 +137,7 @@ def test_a_cell_is_bold_if_it_is_worse_beyond_the_spread_of_the_runs(ours, cell)
 
 def test_what_was_not_measured_does_not_look_flawless():
     samples = [sample("metallb"), sample("manual", event="scale")]
-    assert night_cells(samples, "IPv6") == ["not supported", "not measured"]
+    assert night_cells(samples, "IPv6") == ["not supported", "?"]
 
 
 def test_a_run_reports_its_warnings():

@@ -110,8 +110,14 @@ class Trial:
         reasons = [step for step in self.story.steps if _is_reason_to_move(step, self.story.setup)]
         first_reason_at = min((step.at for step in reasons), default=inf)
         for sighting in self.run.sightings:
-            if sighting.what == "moving" and sighting.at < first_reason_at:
+            is_early = sighting.what == "moving" and sighting.at < first_reason_at
+            if is_early and not self._is_failback(sighting):
                 yield self._breach(sighting._replace(what="needless move"))
+
+    def _is_failback(self, move):
+        """Return whether a move undoes the one before it, which is judged by itself."""
+        hops = [(old, new) for at, ip, old, new in self.run.hops if ip == move.ip and at <= move.at]
+        return len(hops) == 2 and hops[0] == hops[1][::-1]
 
     def _at_rest(self):
         run = self.run

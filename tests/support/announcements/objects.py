@@ -115,12 +115,6 @@ class L2Advertisement(Advertisement):
     def spec(self):
         return super().spec() | {"interfaces": self.interfaces}
 
-    def manifest(self):
-        """Fail back like MetalLB, or the owner of a `Local` address would depend on history."""
-        manifest = super().manifest()
-        manifest["metadata"]["annotations"] = {"ferrolb.io/failback": "immediate"}
-        return manifest
-
 
 @dataclass(frozen=True, kw_only=True)
 class BgpAdvertisement(Advertisement):

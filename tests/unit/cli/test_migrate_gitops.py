@@ -144,7 +144,8 @@ def test_an_unpruned_webhook_needs_a_controller_that_answers(tmp_path, mode, com
     saved.make("v1", "Service", "hooks", spec={"selector": {"component": component}})
     meta = {"labels": {"kubernetes.io/service-name": "hooks"}}
     endpoints = [{"addresses": ["10.1.0.2"]}]
-    saved.make("discovery.k8s.io/v1", "EndpointSlice", "hooks", meta, endpoints=endpoints)
+    fields = {"endpoints": endpoints, "ports": [{"port": 9443}]}
+    saved.make("discovery.k8s.io/v1", "EndpointSlice", "hooks", meta, **fields)
     webhook = {
         "rules": [{"apiGroups": ["metallb.io"]}],
         "clientConfig": {"service": {"name": "hooks", "namespace": "metallb-system"}},

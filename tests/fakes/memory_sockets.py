@@ -98,7 +98,7 @@ class PacketSocket(Socket):
 
 
 class GroupMemberships:
-    def sync(self, *_):
+    def sync(self, *_, among=None):
         return SimpleNamespace(failed={})
 
     forget = close = sync

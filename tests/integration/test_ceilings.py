@@ -21,6 +21,7 @@ from tests.support.fast_cluster import (
 )
 from tests.support.work import counting
 
+from ferrolb.protocols.arp_ndp import Announcer
 from ferrolb.speaker.layer2.services import ServiceAnnouncer
 
 CEILINGS = tomllib.loads((Path(__file__).parents[1] / "ceilings.toml").read_text())
@@ -69,19 +70,22 @@ def meter(monkeypatch):
     async def count(announcer, key):
         if meter.pass_s:
             await asyncio.sleep(meter.pass_s)
-        before = len(announcer.announced)
-        again = await reconcile(announcer, key)
-        meter.passes[announcer] += 1
-        if len(announcer.announced) > before:
-            meter.until_announced[announcer] = meter.passes[announcer]
-            meter.reports_until_announced[announcer] = meter.reports[host()]
-        return again
+        meter.passes[host()] += 1
+        return await reconcile(announcer, key)
+
+    def note_announced(announcer, key, holdings, *, now, announce=Announcer.announce):
+        has_changed = announce(announcer, key, holdings, now=now)
+        if has_changed and holdings:
+            meter.until_announced[host()] = meter.passes[host()]
+            meter.reports_until_announced[host()] = meter.reports[host()]
+        return has_changed
 
     async def count_report(api, path, body, create=MemoryApi.create):
         meter.reports[host()] += 1
         return await create(api, path, body)
 
     monkeypatch.setattr(MemoryApi, "create", count_report)
+    monkeypatch.setattr(Announcer, "announce", note_announced)
     monkeypatch.setattr(ServiceAnnouncer, "reconcile", count)
     return meter
 

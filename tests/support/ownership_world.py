@@ -160,13 +160,7 @@ class World(Fabric):
             )
             for node in every
         ]
-        view = make_view(ad(), nodes=nodes, pools=POOLS)
-        annotated = replace(view.advertisements["pool"][0], **ANNOTATIONS[self.setup.annotation])
-        view = replace(
-            view,
-            advertisements={"pool": (annotated,)},
-            routed_pools=self.routed_pools,
-        )
+        view = self.view_of(nodes)
         parts = {
             k: part
             for each in self.services
@@ -185,6 +179,12 @@ class World(Fabric):
         self.api = Api(view, endpoints, parts, groups, sharers)
         for process in self.processes:
             self.after(self.random.uniform(0.001, 0.05), self.update_view, process)
+
+    def view_of(self, nodes):
+        """Return the configuration: one pool, and one advertisement with the set-up's annotation."""
+        view = make_view(ad(), nodes=nodes, pools=POOLS)
+        annotated = replace(view.advertisements["pool"][0], **ANNOTATIONS[self.setup.annotation])
+        return replace(view, advertisements={"pool": (annotated,)}, routed_pools=self.routed_pools)
 
     def endpoints_by_service(self, endpoints):
         """Return the function that gives a Service's endpoints. Here, all have the same."""

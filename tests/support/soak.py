@@ -5,7 +5,8 @@
 | `weeks` | ordinary trouble and planned work, for whole programs on layer 2 and BGP |
 | `stories` | up to five faults of nodes, switches and firewalls, for the failover machine |
 | `pairs` | each pair of events at close offsets, for the failover machine |
-| `vip` | the same for `ferrolb vip`, with shutdowns and failing API servers |
+| `takeovers` | a failure of a node with dozens of Services, in batches and one by one |
+| `vip` | pairs of events for `ferrolb vip`, with shutdowns and failing API servers |
 
 The generators share the time equally. A seed also chooses the settings: the defaults with a
 failover time of 0.3 s or 3 s, those of docs/production.md, or for `stories` a mixture.
@@ -26,7 +27,7 @@ import sys
 import time
 from dataclasses import dataclass, field
 
-from tests.support import ownership_pairs, vip_pairs, weeks
+from tests.support import ownership_pairs, takeovers, vip_pairs, weeks
 from tests.support.ownership import planted, stored
 from tests.support.ownership.generator import story_at
 from tests.support.ownership.judge import Trial, faults_of
@@ -95,6 +96,7 @@ GENERATORS = {
     "weeks": _StoryPlayer(weeks),
     "stories": _StoryPlayer(_Stories),
     "pairs": _PairPlayer(ownership_pairs),
+    "takeovers": _PairPlayer(takeovers),
     "vip": _PairPlayer(vip_pairs),
 }
 

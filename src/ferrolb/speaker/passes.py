@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from enum import IntEnum
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
+from ferrolb.platform.clock import Timer, now
 from ferrolb.platform.kube import QueueDriver
 
 if TYPE_CHECKING:
@@ -13,6 +14,9 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import QueueObserver, RequeueAfter
 
 _Key: TypeAlias = tuple[str, str]
+
+MAX_HOLD_S: Final = 5.0
+"""The longest time for which a takeover holds other passes back. It usually takes 0.2 s."""
 
 
 class _Rank(IntEnum):
@@ -39,6 +43,12 @@ class Passes(QueueDriver[_Key]):
         super().__init__("services", self._pass, observer=observer, rank=self._rank)
         self._reconcile = reconcile
         self._ranks: dict[_Key, _Rank] = {}
+        self._hold_timer = Timer(lambda: self.set_takeover(is_under_way=False))
+
+    def set_takeover(self, *, is_under_way: bool) -> None:
+        """Hold the ordinary passes back while this node takes a failed one's addresses."""
+        self.hold_back(_Rank.ORDINARY if is_under_way else None)
+        self._hold_timer.set(now() + MAX_HOLD_S if is_under_way else None)
 
     def add_takeovers(self, keys: Iterable[_Key]) -> None:
         """Queue Services that this node is about to take over, before all others."""

@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.announce import node_matters, service_key
+from ferrolb.decisions.announce import node_matters
 from ferrolb.decisions.failover import StartStep, start_steps
 from ferrolb.model import ServiceKey
 from ferrolb.model.rbac import Program
@@ -498,8 +498,7 @@ class _Speaker:
         self._shared.passes.set_workers(min(DEFAULT_WORKERS, elections_at_once))
         uses_bgp = bool(view.routed_pools) or any(self._bgp.routed())
         if lost and not uses_bgp:
-            for key in self._speakers.failover.machine.services.affected_by_loss(lost):
-                self._shared.passes.add(service_key(key))
+            self._speakers.failover.on_loss(lost)
         elif nodes is None or self._speakers.is_any_at(nodes):
             self._wake()
         # last, since they may put a newer view in force

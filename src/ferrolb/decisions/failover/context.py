@@ -10,6 +10,7 @@ from ferrolb.model import NO_RANGES
 
 if TYPE_CHECKING:
     from ferrolb.decisions.failover.cluster import Cluster
+    from ferrolb.decisions.failover.dependencies import Dependencies
     from ferrolb.decisions.failover.evidence import Evidence
     from ferrolb.decisions.failover.first_use import FirstUse
     from ferrolb.decisions.failover.groups import Groups
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.prober import Prober
     from ferrolb.decisions.failover.states import PeerAnnouncement
     from ferrolb.decisions.failover.takeovers import Takeovers
-    from ferrolb.model import AddressRanges, NodeName
+    from ferrolb.model import AddressRanges, NodeName, ServiceKey
     from ferrolb.protocols.records import Replica
 
 
@@ -40,8 +41,11 @@ class Context:
     takeovers: Takeovers
     first_use: FirstUse
     pending: Pending
+    dependencies: Dependencies
     owners: set[NodeName] = field(default_factory=set)
     """The nodes that own an address."""
+    taking_over: set[ServiceKey] = field(default_factory=set)
+    """The Services that this node is about to announce in a failed node's place."""
     has_records: bool = False
     has_api: bool = True
     api_answered_at: float = -inf
@@ -61,6 +65,8 @@ class Context:
     """The interfaces that must send no ARP or NDP replies or announcements after losing carrier."""
     took_at: dict[NodeName, float] = field(default_factory=dict)
     """When each member has last taken an address."""
+    heard_at: dict[NodeName, float] = field(default_factory=dict)
+    """When each member has last sent this speaker a datagram."""
     open_ports: set[NodeName] = field(default_factory=set)
     """The nodes ahead in line for an address that have accepted a connection to the gossip port."""
     was_alone: bool = False

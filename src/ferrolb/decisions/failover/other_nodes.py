@@ -10,7 +10,6 @@ from ferrolb.decisions.failover.actions import (
 )
 from ferrolb.decisions.failover.cluster import NEIGHBOURS
 from ferrolb.decisions.failover.dependencies import (
-    Dependencies,
     EchoTarget,
     GossipPort,
     Owner,
@@ -33,14 +32,12 @@ if TYPE_CHECKING:
 class OtherNodes:
     """Takes the results of pings and port checks, and queues the Services that they affect."""
 
-    def __init__(
-        self, ctx: Context, dependencies: Dependencies, speakers: Speakers, watch: EchoMonitor
-    ) -> None:
+    def __init__(self, ctx: Context, speakers: Speakers, watch: EchoMonitor) -> None:
         self._ctx = ctx
         self._node = ctx.node
         self._pending = ctx.pending
         self._replica = ctx.replica
-        self._dependencies = dependencies
+        self._dependencies = ctx.dependencies
         self._speakers = speakers
         self._watch = watch
         self._also_watched: frozenset[NodeName] = frozenset()

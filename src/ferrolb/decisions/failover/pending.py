@@ -24,6 +24,7 @@ class Pending:
     def __init__(self) -> None:
         self._actions: list[Action] = []
         self._undecided: dict[ServiceKey, None] = {}
+        self._unhurried: dict[ServiceKey, None] = {}
         self._deadlines: DueQueue[ServiceKey] = DueQueue()
         self.must_decide_all = False
         self.has_datagrams = False
@@ -32,7 +33,7 @@ class Pending:
 
     def __bool__(self) -> bool:
         is_due = self.must_decide_all or self.must_review or self.has_datagrams
-        return is_due or bool(self._actions or self._undecided)
+        return is_due or bool(self._actions or self._undecided or self._unhurried)
 
     def add(self, *actions: Action) -> None:
         """Queue actions for the failover state machine's caller to perform."""
@@ -42,9 +43,18 @@ class Pending:
         """Queue these Services for a new decision on whether this node announces them."""
         self._undecided |= dict.fromkeys(keys)
 
+    def decide_later(self, keys: Iterable[ServiceKey]) -> None:
+        """Queue these Services for a new decision that need not overtake others."""
+        self._unhurried |= dict.fromkeys(keys)
+
+    def undecided(self) -> list[ServiceKey]:
+        """Return the queued Services."""
+        return [*(self._undecided | self._unhurried)]
+
     def on_decided(self, key: ServiceKey) -> None:
         """Take a Service out of the queue, because its decision is current."""
         self._undecided.pop(key, None)
+        self._unhurried.pop(key, None)
 
     def set_deadline(self, key: ServiceKey, at: float | None) -> None:
         """Have a Service decided again at this time, instead of the one before; None: never."""
@@ -58,18 +68,24 @@ class Pending:
         due = self._deadlines.next_due()
         return inf if due is None else due
 
-    def take(self, *, now: float) -> list[Action]:
-        """Return the actions in their order, and forget them."""
+    def on_deadline(self, *, now: float) -> None:
+        """Queue the Services whose wait has ended."""
         while (due := self._deadlines.pop(now)) is not None:
             key, _ = due
             self._undecided[key] = None
+
+    def take(self) -> list[Action]:
+        """Return the actions in their order, and forget them."""
         if self._undecided:
             self.add(Decide(tuple(self._undecided)))
+        if self._unhurried:
+            self.add(Decide(tuple(self._unhurried), is_urgent=False))
         if self.must_decide_all:
             self.add(Decide(None))
         actions = self._actions
         self._actions = []
         self._undecided = {}
+        self._unhurried = {}
         self.must_decide_all = False
         self.has_datagrams = False
         return actions

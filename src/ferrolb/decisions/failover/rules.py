@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import Announce, Withhold, is_shared
 from ferrolb.decisions.failover.actions import AnnounceAgain, CheckApi
-from ferrolb.decisions.failover.as_successor import SUCCESSORS, as_successor
+from ferrolb.decisions.failover.as_successor import as_successor
 from ferrolb.decisions.failover.cluster import rank
 from ferrolb.decisions.failover.dependencies import Owner
+from ferrolb.decisions.failover.forecast import SUCCESSORS
 from ferrolb.decisions.failover.groups import SPLIT_S
 from ferrolb.decisions.failover.states import HandingOver, Owning, Standby, StandingIn, is_waiting
 from ferrolb.decisions.failover.steps import (

@@ -1,4 +1,4 @@
-"""Asks speakers that the gossip misses whether they still run. Each answer renews their grace.
+"""Asks speakers whether they still run. An answer renews their grace, or their turn.
 
 A speaker that gets little CPU may be too slow for the gossip, and for the probes before a takeover.
 Here a late answer counts too.
@@ -9,16 +9,17 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.failover.dependencies import BusyPing, SpeakerPing
 from ferrolb.decisions.failover.speakers import PAUSE_S
+from ferrolb.decisions.failover.turns import TURN_S
 from ferrolb.model.deadlines import DueQueue
 from ferrolb.protocols.records import Ping
 
 if TYPE_CHECKING:
-    from ferrolb.model import NodeName
     from ferrolb.protocols.records import Replica
 
-AGAIN_S: Final = PAUSE_S / 2
-"""Seconds between two pings, so that an answer comes before even the shortest grace ends."""
+AGAIN_S: Final = {SpeakerPing: PAUSE_S / 2, BusyPing: TURN_S / 4}
+"""Seconds between two pings, so that an answer comes before the shortest grace or a turn ends."""
 
 
 class SpeakerPings:
@@ -26,16 +27,17 @@ class SpeakerPings:
 
     def __init__(self, replica: Replica) -> None:
         self._replica = replica
-        self._due: DueQueue[NodeName] = DueQueue()
+        self._due: DueQueue[SpeakerPing | BusyPing] = DueQueue()
 
-    def begin(self, node: NodeName, *, now: float) -> None:
-        """Start asking a speaker. The first question is for the records that this one lacks."""
-        self._replica.catch_up([node], now=now)
-        self._due.set(node, now + AGAIN_S)
+    def begin(self, ping: SpeakerPing | BusyPing, *, now: float) -> None:
+        """Start asking a speaker. One that the gossip misses is first asked for its records."""
+        if isinstance(ping, SpeakerPing):
+            self._replica.catch_up([ping.node], now=now)
+        self._due.set(ping, now + AGAIN_S[type(ping)])
 
-    def end(self, node: NodeName) -> None:
+    def end(self, ping: SpeakerPing | BusyPing) -> None:
         """Stop asking a speaker."""
-        self._due.discard(node)
+        self._due.discard(ping)
 
     def next_deadline(self) -> float:
         """Return when the next ping is due."""
@@ -45,6 +47,6 @@ class SpeakerPings:
     def on_deadline(self, *, now: float) -> None:
         """Queue the pings that are due."""
         while (popped := self._due.pop(now)) is not None:
-            node, _ = popped
-            self._replica.channel.send(node, (Ping(),), now=now)
-            self._due.set(node, now + AGAIN_S)
+            ping, _ = popped
+            self._replica.channel.send(ping.node, (Ping(),), now=now)
+            self._due.set(ping, now + AGAIN_S[type(ping)])

@@ -82,6 +82,8 @@ class _Checks:
     """Whether a reply from elsewhere than `pinged` shows the connection too."""
     knows_others: bool = False
     """Whether a gateway or a third node should have answered."""
+    may_be_answered: bool = False
+    """Whether a host that has been asked may still reply."""
     interfaces: frozenset[str] = frozenset()
     first_request_at: float = inf
     last_request_at: float = -inf
@@ -187,6 +189,11 @@ class Takeovers:
             return self._objection(ev, vetoes, since=checks.since) or Finding.FREE_WITHOUT_WITNESS
         return Finding.NO_WITNESS
 
+    def awaits_clients(self, owner: NodeName) -> bool:
+        """Return whether only a client can still show that this node is connected."""
+        checks = self._checks[owner]
+        return checks.witnessed_at is None and checks.knows_others and not checks.may_be_answered
+
     def _has_veto_ended(self, checks: _Checks, vetoes: Iterable[ProbeTarget]) -> bool:
         """Return whether a speaker has answered since the witness did, and none does any more."""
         if checks.witnessed_at is None:
@@ -247,6 +254,7 @@ class Takeovers:
         has_asked = bool(inquiry.probes or pinged)
         has_gateway = any(name in self._hosts.gateways for name in names)
         may_answer = inquiry.is_pending or Health.ANSWERING in map(self._watch.health, pinged)
+        checks.may_be_answered = may_answer
         dead = evidence.silent - unsure
         lost = (dead | evidence.unheard(now=ev.now)) - both
         if not (is_segment_alone and has_asked):

@@ -10,7 +10,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover.actions import CheckApi
-from ferrolb.decisions.failover.dependencies import ApiAnswer, GossipPort
+from ferrolb.decisions.failover.dependencies import ApiAnswer, BusyPing, GossipPort, Owner
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -29,6 +29,12 @@ That is so while it takes other addresses, of which it may have thousands. It is
 gossip port does not answer: a speaker that is cut off takes the address, and cannot say so.
 """
 
+SERVICES_PER_S: Final = 20
+"""For so many Services of a failed node, a successor that answers pings gets one more second.
+
+With little CPU, it may need that long for its first address. A paused speaker answers no ping.
+"""
+
 FRESH_S: Final = 1.0
 """An answer of the API server vouches for this speaker's view for so long."""
 
@@ -40,12 +46,23 @@ def line_of(first: NodeName | None, others: Iterable[NodeName]) -> list[NodeName
     return list(dict.fromkeys((first, *others)))
 
 
+def busy_s_for(ctx: Context, owner: NodeName) -> float:
+    """Return how long a busy successor may need to begin taking a failed node's addresses."""
+    return ctx.dependencies.count(Owner(owner)) // SERVICES_PER_S
+
+
 def await_turn(
-    ctx: Context, ev: Evaluation, line: Sequence[NodeName], *, extra_s: float = 0.0
+    ctx: Context,
+    ev: Evaluation,
+    line: Sequence[NodeName],
+    *,
+    extra_s: float = 0.0,
+    busy_s: float = 0.0,
 ) -> bool:
     """Return whether it is this node's turn; if not, have the Service evaluated again then.
 
-    Each node ahead in `line` gets `TURN_S`, and the first one `extra_s` more.
+    Each node ahead in `line` gets `TURN_S`, and the first one `extra_s` more. The turns begin anew
+    when one of them takes an address, and for `busy_s` also when one answers a ping.
     """
     if ctx.node not in line:
         return False
@@ -58,6 +75,10 @@ def await_turn(
         return True
     last_active_at = max(ctx.took_at.get(name, -inf) for name in ahead)
     began = max(since + extra_s, last_active_at)
+    if busy_s:
+        ev.dependencies += map(BusyPing, ahead)
+        last_heard_at = max(ctx.heard_at.get(name, -inf) for name in ahead)
+        began = max(began, min(last_heard_at, since + busy_s))
     if not ev.wait_until(began + turns_s):
         return False
     ev.dependencies += map(GossipPort, ahead)

@@ -79,6 +79,8 @@ class Queue(Generic[K]):
         # when the next waiting key is tried; None while it is
         self._probe_at: float | None = None
         self._probes = 0
+        self.held_rank: int | None = None
+        """Keys of this rank and above stay in the queue for now; None hands out all."""
 
     @property
     def ready(self) -> int:
@@ -125,6 +127,9 @@ class Queue(Generic[K]):
         if self._waiting:
             self._let_in(now)
         if not self._ready:
+            return None
+        if self.held_rank is not None and not self._ready.has_below(self.held_rank):
+            self._held_until = None
             return None
         if any(map(self._ready.would_lead, self._again)):
             self._held_until = self._held_until or now + HOLD_S

@@ -43,6 +43,10 @@ class RankedKeys(Generic[K]):
         rank = self._rank(key)
         return all(rank < other for other in self._by_rank)
 
+    def has_below(self, rank: int) -> bool:
+        """Return whether a key of a lower rank is queued."""
+        return any(other < rank for other in self._by_rank)
+
     def pop(self) -> K:
         """Remove and return the oldest key of the lowest rank.
 

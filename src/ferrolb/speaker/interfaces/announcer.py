@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 from ferrolb.model import InterfaceRule, ServiceKey
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
+    from ferrolb.decisions.announce import Announce
     from ferrolb.model import IPAddress
     from ferrolb.protocols.arp_ndp import Announcer
 
@@ -39,6 +40,15 @@ class AnnouncerHandle:
             self.catch_up()
         if self.announcer.announce(key, dict.fromkeys(addresses, rule), now=self.now()):
             self.changed()
+
+    def announce_all(self, decisions: Mapping[ServiceKey, Announce]) -> None:
+        """Do the same for several Services, and send their gratuitous frames together."""
+        self.catch_up()
+        now = self.now()
+        for key, decision in decisions.items():
+            holdings = dict.fromkeys(decision.addresses, decision.interfaces)
+            self.announcer.announce(key, holdings, now=now)
+        self.changed()
 
     def withdraw(self, key: ServiceKey) -> None:
         """Announce nothing for a Service."""

@@ -749,10 +749,10 @@ def test_a_burst_goes_on_through_a_change_that_does_not_concern_it():
 
 
 def test_unchanged_interfaces_send_nothing_and_keep_the_groups(announcer):
-    before = announcer.groups()
+    assert announcer.take_changed_groups() == announcer.groups()
     announcer.set_interfaces({1: interface(1), 2: interface(2)}, now=60.0)
     assert announcer.frames_to_send(now=60.0) == []
-    assert announcer.groups() is before
+    assert announcer.take_changed_groups() == set()
 
 
 # groups

@@ -103,6 +103,11 @@ class QueueDriver(Generic[K]):
         self._workers = workers
         self._wake.set()
 
+    def hold_back(self, rank: int | None) -> None:
+        """Reconcile no keys of this rank and above, until this is called with None."""
+        self._queue.held_rank = rank
+        self._wake.set()
+
     def hasten(self) -> None:
         """Retry failed keys without waiting for their backoff, because an API outage is over."""
         self._queue.hasten(now=clock.now())

@@ -29,8 +29,8 @@ That is so while it takes other addresses, of which it may have thousands. It is
 gossip port does not answer: a speaker that is cut off takes the address, and cannot say so.
 """
 
-SERVICES_PER_S: Final = 20
-"""For so many Services of a failed node, a successor that answers pings gets one more second.
+SERVICES_PER_S: Final = 10
+"""For so many Services left on a failed node, a successor that answers pings gets one more second.
 
 With little CPU, it may need that long for its first address. A paused speaker answers no ping.
 """

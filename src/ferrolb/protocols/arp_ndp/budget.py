@@ -6,8 +6,9 @@ Switches with ARP inspection disable a port that sends more than 15 in a second,
 from __future__ import annotations
 
 from collections import deque
+from dataclasses import dataclass
 from enum import Enum, auto
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, TypeAlias
 
 FRAMES: Final = 11
 FEW: Final = 3
@@ -37,7 +38,14 @@ ANSWERS: Final = 6
 """The most replies to probes that count in a window, or any host could use up the whole limit."""
 
 RETRY_S: Final = 0.9
-"""A probe so soon after a reply to the same host is a retry. A speaker that hears it waits 1 s."""
+"""The same probe so soon after a reply is a retry. A speaker that hears the reply waits 1 s."""
+
+REFUSALS: Final = 5
+"""The most retries in a row that get no reply.
+
+A host that sends more does not keep to this limit, so its switch hardly enforces one. FerroLB 0.4
+and 0.5 probe every 5 ms, begin again soon after a reply, and take an address after 12 misses.
+"""
 
 
 class _Kind(Enum):
@@ -46,9 +54,12 @@ class _Kind(Enum):
     ANSWER = auto()
 
 
-class _Sent(NamedTuple):
+@dataclass(slots=True)
+class _Sent:
     at: float
-    to: bytes = b""
+    question: tuple[bytes, bytes] | None = None
+    """For a reply, the host's MAC address and what it has asked about."""
+    refusals: int = 0
 
 
 _Window: TypeAlias = dict[_Kind, deque[_Sent]]
@@ -77,20 +88,26 @@ class ArpBudget:
         """Return whether the interface's rate limit allows one more ARP frame now."""
         return _frames(self._current_window(interface, now)) < self._frame_limit
 
-    def take_answer(self, interface: str, *, to: bytes, now: float) -> bool:
+    def take_answer(self, interface: str, *, to: bytes, about: bytes = b"", now: float) -> bool:
         """Count a reply to the probe or claim of the host at MAC `to`; return whether to send it.
 
-        A host's first probe always gets one, because it would take silence for leave to use the
-        address. Its retries get one only while that leaves room for other hosts.
+        `about` is the address that the host asks for, or empty if it asks whether this node lives.
+        The first probe always gets a reply, because the host would take silence for leave to use
+        the address. Most retries get one only while that leaves room for other hosts.
         """
         window = self._current_window(interface, now)
         answers = window[_Kind.ANSWER]
-        is_retry = any(sent.to == to and now < sent.at + RETRY_S for sent in answers)
-        if len(answers) >= ANSWERS:
-            return not is_retry
-        if is_retry and _frames(window) >= self._frame_limit - KEPT_FOR_PROBES:
-            return False
-        answers.append(_Sent(now, to))
+        question = (to, about)
+        last = next((sent for sent in reversed(answers) if sent.question == question), None)
+        is_full = len(answers) >= ANSWERS
+        is_tight = is_full or _frames(window) >= self._frame_limit - KEPT_FOR_PROBES
+        if is_tight and last is not None and now < last.at + RETRY_S:
+            if last.refusals < REFUSALS:
+                last.refusals += 1
+                return False
+            last.refusals = 0
+        if not is_full:
+            answers.append(_Sent(now, question))
         return True
 
     @property

@@ -1,11 +1,13 @@
 """The budget of ARP frames, alone and in the announcer."""
 
 from ipaddress import ip_address
+from itertools import cycle
 
+import pytest
 from tests.support.frames import interface_of, question_of_client
 
 from ferrolb.model import InterfaceRule, ServiceKey
-from ferrolb.protocols.arp_ndp import Announcer, ArpBudget, Interface
+from ferrolb.protocols.arp_ndp import Announcer, ArpBudget, Interface, Reply
 
 
 def taken(budget, *, is_probe, now=0.0, interface="eth0"):
@@ -31,10 +33,42 @@ def test_a_flood_of_probes_from_others_leaves_room_for_a_takeover():
 def test_retries_of_a_probe_leave_room_for_the_first_of_other_hosts():
     budget = ArpBudget()
     assert budget.take("eth0", frames=6, is_probe=False, now=0.0) is None
-    assert sum(budget.take_answer("eth0", to=b"deaf", now=0.0) for _ in range(99)) == 2
+    assert sum(budget.take_answer("eth0", to=b"deaf", now=0.0) for _ in range(6)) == 2
     assert all(budget.take_answer("eth0", to=host, now=0.0) for host in (b"a", b"b", b"c"))
     assert not budget.has_room("eth0", now=0.0)
     assert budget.take_answer("eth0", to=b"deaf", now=1.0)
+
+
+def probed(count):
+    """Return addresses of a node at its limit, and a function that tells if it answers a probe."""
+    budget, ips = ArpBudget(), [ip_address("192.0.2.10") + number for number in range(count)]
+    owner, other = Announcer(refresh_s=0, budget=budget), Announcer(refresh_s=0)
+    owner.set_interfaces({1: interface_of(1)}, now=0.0)
+    other.set_interfaces({1: interface_of(2)}, now=0.0)
+    owner.announce(ServiceKey("shop", "web"), dict.fromkeys(ips, InterfaceRule()), now=0.0)
+    taken(budget, is_probe=False)
+
+    def is_answered(ip, *, to=None, now=0.0):
+        (probe,) = other.probes_through("eth0", ip, to, is_ordinary=False)
+        return isinstance(owner.on_frame(1, probe.frame, now=now), Reply)
+
+    return ips, is_answered
+
+
+def test_a_probe_for_another_address_is_no_retry_unless_it_asks_whether_the_speaker_lives():
+    ips, is_answered = probed(10)
+    assert [is_answered(ip, to=interface_of(1).mac) for ip in ips[:3]] == [True, False, False]
+    assert all(map(is_answered, ips))
+
+
+@pytest.mark.parametrize("count", [1, 3, 6, 20])
+def test_a_speaker_of_0_5_that_goes_on_probing_never_meets_twelve_silent_rounds(count):
+    ips, is_answered = probed(count)
+    turns = cycle(ips)
+    rounds = [
+        [is_answered(next(turns), now=number * 0.005) for _ in ips[:3]] for number in range(400)
+    ]
+    assert "-" * 12 not in "".join("+" if any(answers) else "-" for answers in rounds)
 
 
 def test_the_budget_grows_with_more_than_three_addresses():

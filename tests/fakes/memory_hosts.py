@@ -40,6 +40,8 @@ class Host:
         """No packet passes, although the interfaces have a carrier."""
         self.is_killed = False
         """Its program reaches nobody, but the kernel answers."""
+        self.awaits_arp = False
+        """Its kernel holds back what it sends, until another node asks for its MAC address."""
         self.drops_gossip = False
         self.forwards = True
         self.passes_probes = True
@@ -96,7 +98,7 @@ class Host:
 
     def reach(self, ip):
         """Return the host that gets this one's packets to an address, if any."""
-        if self.is_killed or not self.plugged():
+        if self.is_killed or self.awaits_arp or not self.plugged():
             return None
         for host in self.network.hosts.values():
             if any(ip in interface.addresses for interface in host.plugged()):
@@ -142,3 +144,5 @@ class Network:
             if operation == REQUEST and source != target and (mac := kernels.get(target)):
                 reply = ArpPacket(asker, mac, REPLY, mac, target.packed, asker, source.packed)
                 self.carry(segment, encode_arp(reply))
+                for host, interface in self.interfaces():
+                    host.awaits_arp &= interface.mac != mac or source.is_unspecified

@@ -42,6 +42,7 @@ from tests.programs.sights import announcements
 from tests.support.frames import CLIENT, question_of_client
 
 from ferrolb.platform.net import KUBELET_PORT
+from ferrolb.protocols.arp_ndp import gratuitous_arp
 
 FAILOVER_S = 0.3
 GRACE_S = 8
@@ -211,8 +212,26 @@ async def test_halves_meet_as_soon_as_one_hears_the_other_announce():
         cluster.change(link("n1", "eth0", has_carrier=False))
         await asyncio.sleep(GOSSIP_DEATH_S + 35)  # until memberlist no longer gossips to the dead
         cluster.plug("n1")
+        cluster["n1"].awaits_arp = True
         cluster.change(link("n1", "eth0", has_carrier=True))
         assert (await cluster.after(2 * AT_ONCE_S)).owners == ["n1"]
+
+
+@pytest.mark.parametrize("is_whole", [True, False])
+@in_virtual_time
+async def test_claims_start_a_search_once_a_second_and_only_for_a_missing_speaker(is_whole):
+    async with running(SPEAKERS, SLOW_FAILOVER) as cluster:
+        if not is_whole:
+            cluster.unplug("n2")
+        await asyncio.sleep(GOSSIP_DEATH_S)
+        joins = cluster["n1"].calls["gossip to 10.0.9.2"]
+        joins.clear()
+        cluster.network.frames.clear()
+        for _ in range(30):
+            cluster.network.carry("eth0", gratuitous_arp(CLIENT, ip_address(IP).packed)[0])
+            await asyncio.sleep(0.09)
+        asked = [read_arp(frame)[3] for *_, frame in cluster.network.frames]
+        assert asked.count(ip_address("10.0.9.2")) == len(joins) == (0 if is_whole else 3)
 
 
 @in_virtual_time

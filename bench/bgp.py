@@ -16,7 +16,7 @@ from bench.frr import Frr, moment
 from bench.labs import lab_of
 from bench.objects import POOL_NAME, address_text, pool_object, service_name
 from bench.trial import Trial
-from ferrolb.model import JsonObject
+from ferrolb.model import IPAddress, JsonObject
 from ferrolb.platform.kube import (
     BGP_ADVERTISEMENTS,
     BGP_PEERS,
@@ -147,28 +147,30 @@ async def _quiet(client: ApiClient) -> None:
         await asyncio.sleep(_SLOW_POLL_S)
 
 
-async def create_service(client: ApiClient, number: int) -> None:
+async def create_service(client: ApiClient, number: int, ipv6: IPAddress | None = None) -> None:
     await client.create(ENDPOINT_SLICES.path(_NAMESPACE), _slice(number))
-    await client.create(SERVICES.path(_NAMESPACE), _service(number))
+    await client.create(SERVICES.path(_NAMESPACE), _service(number, ipv6))
 
 
 def _route(number: int) -> str:
     return f"{address_text(number)}/32"
 
 
-def _service(number: int) -> JsonObject:
+def _service(number: int, ipv6: IPAddress | None = None) -> JsonObject:
     """Return a Service without a selector, whose endpoints are ours to write."""
+    requested = f"{address_text(number)},{ipv6}" if ipv6 else address_text(number)
     return {
         "apiVersion": "v1",
         "kind": "Service",
         "metadata": {
             "name": service_name(number),
             "namespace": _NAMESPACE,
-            "annotations": {"metallb.io/loadBalancerIPs": address_text(number)},
+            "annotations": {"metallb.io/loadBalancerIPs": requested},
         },
         "spec": {
             "type": "LoadBalancer",
             "allocateLoadBalancerNodePorts": False,
+            "ipFamilyPolicy": "RequireDualStack" if ipv6 else "SingleStack",
             "ports": [{"port": 80, "targetPort": 8080}],
         },
     }

@@ -56,6 +56,7 @@ CASES: Final = {
     "reservations": Case(reservations.measure, by_turns=False),
     "rest": Case(rest.measure, is_repeated=True),
     "virtual": Case(partial(rest.measure, flags=(VIRTUAL,))),
+    "many": Case(busy.measure_many),
     "busy": Case(busy.measure),
     "starved": Case(busy.measure_starved, by_turns=False),
     "large": Case(large.measure_changes, by_turns=False),

@@ -16,8 +16,9 @@ from ferrolb.sandbox.lab.network.topology import INTERFACE, SEGMENT
 NO_GRACE: Final = "--restart-grace=0"
 """Lets the addresses of a killed speaker move."""
 
+PHYSICAL: Final = "--failover-time=0.3s"
 VIRTUAL: Final = "--failover-time=3s"
-"""The default on virtual machines."""
+"""The defaults on physical and on virtual machines."""
 
 _ADD_PROBER: Final = f"ip neighbour add {SEGMENT[1][250]} lladdr 02:fe:00:00:00:fa dev {INTERFACE}"
 """MetalLB answers NDP through the kernel, which cannot resolve the lab's probing address."""

@@ -3,7 +3,7 @@
 from ipaddress import IPv4Address, IPv4Network
 from typing import Final
 
-from ferrolb.model import JsonObject
+from ferrolb.model import IPNetwork, JsonObject
 
 NAMESPACE: Final = "bench"
 POOL_NAMESPACE: Final = "metallb-system"
@@ -33,13 +33,13 @@ def namespace_object() -> JsonObject:
     return {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}}
 
 
-def pool_object() -> JsonObject:
+def pool_object(*more_ranges: IPNetwork) -> JsonObject:
     """Return the pool, large enough for any run."""
     return {
         "apiVersion": "metallb.io/v1beta1",
         "kind": "IPAddressPool",
         "metadata": {"name": POOL_NAME, "namespace": POOL_NAMESPACE},
-        "spec": {"addresses": [str(POOL_RANGE)]},
+        "spec": {"addresses": [str(each) for each in (POOL_RANGE, *more_ranges)]},
     }
 
 

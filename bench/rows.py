@@ -4,6 +4,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
+from bench.busy import MANY
+
 
 @dataclass(frozen=True, slots=True)
 class Row:
@@ -46,6 +48,14 @@ def _death_rows(role: str, who: str) -> Iterator[Row]:
         yield Row(f"{role}_{way}_s", "the last of them began after", "s")
 
 
+def _many_rows(family: str, name: str) -> Iterator[Row]:
+    for count in MANY:
+        yield Row(f"{family}_{count}_s", f"{name} Services: {count:,}", "s")
+        yield Row(f"{family}_{count}_100m_s", "the same at 100m", "s")
+        yield Row(f"{family}_{count}_cpu_s", "CPU, with the reports", "s")
+    yield Row(f"{family}_needless", "addresses that left a living node")
+
+
 SECTIONS: Final = {
     "failover": Section(
         "Failover",
@@ -58,14 +68,21 @@ SECTIONS: Final = {
             _BREACHES,
         ],
     ),
+    "many": Section(
+        "A node with many addresses dies",
+        "many-addresses",
+        [*_many_rows("ipv4", "IPv4"), *_many_rows("dual", "dual-stack")],
+    ),
     "busy": Section(
         "Busy nodes, `--failover-time=3s`",
         "busy-and-virtual-nodes",
         [
             Row("move_20_100m_s", "100m: a dead node's 20 addresses move", "s"),
             Row("move_70_100m_s", "100m: 70 move", "s"),
+            Row("move_330_100m_s", "100m: 330 move", "s"),
             Row("move_20_20m_s", "20m: 20 move", "s"),
             Row("move_70_20m_s", "20m: 70 move", "s"),
+            Row("needless", "addresses that left a living node"),
             Row("pod_cpu_ms", "200 Services: CPU for a replaced Pod", "ms"),
             Row("cpu_share", "200 Services: CPU at rest", "%"),
         ],

@@ -181,7 +181,7 @@ class World(Fabric):
             self.after(self.random.uniform(0.001, 0.05), self.update_view, process)
 
     def view_of(self, nodes):
-        """Return the configuration: one pool, and one advertisement with the set-up's annotation."""
+        """Return one pool, and one advertisement with the set-up's annotation."""
         view = make_view(ad(), nodes=nodes, pools=POOLS)
         annotated = replace(view.advertisements["pool"][0], **ANNOTATIONS[self.setup.annotation])
         return replace(view, advertisements={"pool": (annotated,)}, routed_pools=self.routed_pools)

@@ -1,0 +1,138 @@
+"""A node with many addresses dies, and the passes of the other speakers are slow."""
+
+import asyncio
+import tomllib
+from collections import defaultdict
+from pathlib import Path
+
+import pytest
+from tests.fakes.memory_hosts import ARP, read_arp
+from tests.fakes.memory_sockets import GroupMemberships
+from tests.programs.cluster import REPORT_S, in_virtual_time, running
+from tests.programs.objects import (
+    BGP,
+    LAYER2,
+    NO_PROBES,
+    POOL,
+    SELECTED,
+    assigned,
+    flags,
+    joined,
+    labelled,
+    node,
+    pods,
+    service,
+    spec,
+)
+from tests.support.work import counting
+
+from ferrolb.platform import clock
+from ferrolb.speaker.layer2.services import ServiceAnnouncer
+
+GROWTH = tomllib.loads((Path(__file__).parents[1] / "ceilings.toml").read_text())["growth"]
+SPEAKERS = ("n1", "n2", "n3")
+SERVICES = 75
+PASS_S = 0.05
+"""A millisecond of CPU, with a quota of 20m. One pass for each moving Service takes over 1 s."""
+
+MANY = joined(
+    node("n3"),
+    spec(POOL, addresses=["10.0.0.0/23"]),
+    *(
+        joined(
+            service(f"s{number}"),
+            pods("n2", "n3", of=f"s{number}"),
+            assigned(f"Service default/s{number}", f"10.0.1.{number}"),
+        )
+        for number in range(SERVICES)
+    ),
+)
+ALSO_ROUTED = BGP | {LAYER2: {"spec": {}}}
+
+
+@pytest.fixture
+def slow_down(monkeypatch):
+    monkeypatch.setattr("ferrolb.speaker.program.DEFAULT_WORKERS", 1)  # passes share one CPU
+
+    async def reconcile_slowly(announcer, key, reconcile=ServiceAnnouncer.reconcile):
+        await asyncio.sleep(PASS_S)
+        return await reconcile(announcer, key)
+
+    return lambda: monkeypatch.setattr(ServiceAnnouncer, "reconcile", reconcile_slowly)
+
+
+def announcers(cluster, *, since=0.0):
+    """Return for each address when each node has first announced it."""
+    found = defaultdict(dict)
+    for at, name, frame in cluster.network.frames:
+        if at >= since and frame[12:14] == ARP:
+            *_, source, target = read_arp(frame)
+            if source == target:
+                found[source].setdefault(name, at - since)
+    return found
+
+
+@pytest.mark.parametrize(
+    ("failover_s", "also"),
+    [(0.3, {}), (3, {}), (10, {}), (10, ALSO_ROUTED)],
+    ids=["pings first", "suspicion first", "the gossip's verdict first", "with BGP"],
+)
+@in_virtual_time
+async def test_the_frames_do_not_wait_for_the_passes(failover_s, also, slow_down):
+    timing = flags("gossip", failover_time_s=failover_s)
+    async with running(SPEAKERS, MANY, also, timing, for_s=8) as cluster:
+        lost = {ip for ip, names in announcers(cluster).items() if "n1" in names}
+        slow_down()
+        cluster.unplug("n1")
+        died_at = clock.now()
+        sight = await cluster.after(failover_s + 2 * SERVICES * PASS_S + REPORT_S)
+        moves = announcers(cluster, since=died_at)
+        assert len(lost) > 20
+        assert {len(moves[ip]) for ip in lost} == {1}
+        assert max(at for ip in lost for at in moves[ip].values()) < failover_s + 1
+
+        counts = sight.matching("count n* ferrolb_layer2_failover_seconds_count()=")
+        assert sum(int(line.split("=")[1]) for line in counts) == len(lost)
+        assert len(sight.matching("status layer2 * n2", "status layer2 * n3")) == SERVICES + 1
+
+
+def dual_stack_on_n1(count):
+    preferred = [{"weight": 1, "preference": SELECTED[0]}]
+    services = (
+        joined(
+            service(
+                f"s{n}", ipFamilyPolicy="RequireDualStack", clusterIPs=["10.96.0.1", "fd96::1"]
+            ),
+            assigned(f"Service default/s{n}", f"10.0.1.{n}", f"fd00::{n}"),
+        )
+        for n in range(count)
+    )
+    return joined(
+        spec(POOL, addresses=["10.0.0.0/23", "fd00::/112"]),
+        spec(LAYER2, preferredNodeSelectors=preferred),
+        labelled("Node n1"),
+        *services,
+    )
+
+
+@in_virtual_time
+async def test_no_cost_grows_faster_than_the_addresses(monkeypatch):
+    compared = []
+
+    def compare(memberships, wanted, *, among=None, sync=GroupMemberships.sync):
+        compared.extend(wanted if among is None else among)
+        return sync(memberships, wanted)
+
+    async def costs(count):
+        compared.clear()
+        async with running(SPEAKERS[:2], dual_stack_on_n1(count), NO_PROBES, for_s=8) as cluster:
+            cluster.unplug("n1")
+            with counting() as work:
+                await asyncio.sleep(1)
+            assert len(compared) >= count
+            return {"lines": work.lines, "multicast_groups": len(compared)}
+
+    monkeypatch.setattr(GroupMemberships, "sync", compare)
+    few, many = await costs(12), await costs(120)
+    factors = {name: many[name] / few[name] for name in GROWTH}
+    assert {name: factor for name, factor in factors.items() if factor > GROWTH[name]} == {}

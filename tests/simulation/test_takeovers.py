@@ -1,0 +1,113 @@
+"""A node with dozens of addresses fails: batches change when they move, and not where to."""
+
+import asyncio
+from datetime import datetime, timedelta
+
+import pytest
+from tests.fakes.memory_segment import replace_sockets_with_segment
+from tests.fakes.virtual_time import run_virtual
+from tests.support import takeovers
+from tests.support.cluster import advertisement, pool
+from tests.support.fast_cluster import fast_cluster, power_off, served
+from tests.support.night import NODES, Output, ask, now
+from tests.support.ownership_world import started
+from tests.support.repetitions import amount
+
+from ferrolb.decisions.failover import batches
+from ferrolb.decisions.failover.turns import SERVICES_PER_S, TURN_S
+
+ADDRESSES = 240
+"""The owner has about 80, and each successor gets half of them."""
+
+
+@pytest.mark.parametrize("seed", range(amount(len(takeovers.MEANWHILE), long=200)))
+def test_the_addresses_end_where_single_decisions_put_them(seed):
+    faults = takeovers.faults_of(takeovers.case_at(seed))
+    assert faults == [], f'make soak ARGS="--program takeovers --seed {seed}"'
+
+
+def test_the_comparison_finds_a_batch_that_ignores_the_successors(monkeypatch):
+    monkeypatch.setattr(batches.Batches, "_likeness_of", lambda *_: "all alike")
+    assert takeovers.faults_of(takeovers.case_at(7)) != []
+
+
+def dying_owner():
+    """Return a cluster whose first node has just died, its addresses, and the two others."""
+    world, _, (owner, *others) = started(addresses=ADDRESSES)
+    lost = [*owner.process.answers_for]
+    world.strike(owner, "down")
+    return world, lost, *others
+
+
+def test_a_busy_successor_keeps_its_turn():
+    world, lost, busy, _ = dying_owner()
+    busy.process.makes_passes = False
+    world.run(2 * TURN_S)
+    busy.process.makes_passes = True
+    world.run(10)
+    assert sorted(ip for _, ip, *_ in world.moves) == sorted(lost)
+    assert busy.name in {new for *_, new in world.moves}
+
+
+@pytest.mark.parametrize("after_s", [0, 1])
+def test_a_paused_successor_loses_its_turn_as_with_one_address(after_s):
+    world, lost, paused, other = dying_owner()
+    paused.process.makes_passes = False
+    world.run(after_s)
+    world.strike(paused, "paused")
+    world.run(TURN_S + 0.5)
+    assert {world.cache[ip] for ip in lost} == {other.name}
+
+
+def test_a_successor_that_answers_and_never_acts_loses_its_turn_later():
+    world, lost, stuck, other = dying_owner()
+    stuck.process.makes_passes = False
+    world.run(len(lost) / SERVICES_PER_S + TURN_S + 0.5)
+    assert {world.cache[ip] for ip in lost} == {other.name}
+
+
+def test_an_owner_that_answers_for_other_addresses_than_the_first_vetoes():
+    world, _, (owner, *_) = started(addresses=30)
+    kept = [*owner.process.answers_for]
+    world.strike(owner, "no_gossip")
+    owner.answers_echoes = False
+    firsts = {}
+    for key, part in world.api.parts.items():
+        decision = owner.process.decisions[key]
+        if decision.verdict.leader == owner.name:
+            firsts.setdefault(decision.verdict.order[1], (key, part))
+    for key, _ in firsts.values():
+        owner.process.announcer.withdraw(key, now=world.now)
+    world.run(1)
+    assert len(kept) > 2 * len(firsts)
+    assert world.moves == []
+
+
+def test_each_service_is_told_why_it_has_moved(monkeypatch, tmp_path):
+    replace_sockets_with_segment(monkeypatch)
+    output = Output()
+    services = (obj for number in range(30) for obj in served(f"s{number}"))
+
+    async def main():
+        objects = (pool("a", "10.0.0.0/24"), advertisement(), *services)
+        async with fast_cluster(NODES, objects, failover_time_s=3) as cluster:
+            for name in NODES:
+                cluster.start_speaker(name)
+            await asyncio.sleep(100)
+            lost = [name for name, seen in cluster.observe().items() if seen["layer2"] == "n1"]
+            output.muted.add("n1")
+            power_off(cluster, "n1", monkeypatch)
+            died_at = now()
+            await asyncio.sleep(20)
+            output.muted |= {*NODES, "", None}
+        return lost, died_at
+
+    lost, died_at = run_virtual(main())
+    output.save(tmp_path)
+    assert len(lost) > 6
+    for name in lost:
+        answer = ask(name, "--from", tmp_path, "--at", f"{died_at:%H:%M} UTC")
+        assert answer["code"] == "speakerSilent", answer
+        moved_s = (datetime.fromisoformat(answer["change"]["at"]) - died_at) / timedelta(seconds=1)
+        assert 2 < moved_s < 5
+        assert "for 3." in answer["verdict"], answer

@@ -29,7 +29,7 @@ from tests.support.work import counting
 from ferrolb.platform import clock
 from ferrolb.speaker.layer2.services import ServiceAnnouncer
 
-GROWTH = tomllib.loads((Path(__file__).parents[1] / "ceilings.toml").read_text())["growth"]
+CEILINGS = tomllib.loads((Path(__file__).parents[1] / "ceilings.toml").read_text())
 SPEAKERS = ("n1", "n2", "n3")
 SERVICES = 75
 PASS_S = 0.05
@@ -123,16 +123,17 @@ async def test_no_cost_grows_faster_than_the_addresses(monkeypatch):
         compared.extend(wanted if among is None else among)
         return sync(memberships, wanted)
 
-    async def costs(count):
+    async def lines_for(count):
         compared.clear()
         async with running(SPEAKERS[:2], dual_stack_on_n1(count), NO_PROBES, for_s=8) as cluster:
             cluster.unplug("n1")
+            died_at = clock.now()
             with counting() as work:
                 await asyncio.sleep(1)
-            assert len(compared) >= count
-            return {"lines": work.lines, "multicast_groups": len(compared)}
+            assert len(announcers(cluster, since=died_at)) > count
+            return work.lines
 
     monkeypatch.setattr(GroupMemberships, "sync", compare)
-    few, many = await costs(12), await costs(120)
-    factors = {name: many[name] / few[name] for name in GROWTH}
-    assert {name: factor for name, factor in factors.items() if factor > GROWTH[name]} == {}
+    few, many = await lines_for(12), await lines_for(120)
+    assert many / few <= CEILINGS["many"]["growth"]
+    assert 1 <= len(compared) / 120 <= CEILINGS["many"]["multicast_groups"]

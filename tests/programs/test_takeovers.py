@@ -24,16 +24,14 @@ from tests.programs.objects import (
     service,
     spec,
 )
-from tests.support.work import counting
+from tests.support.work import SLOW_PASS_S, counting, slow_down_passes
 
 from ferrolb.platform import clock
-from ferrolb.speaker.layer2.services import ServiceAnnouncer
 
 CEILINGS = tomllib.loads((Path(__file__).parents[1] / "ceilings.toml").read_text())
 SPEAKERS = ("n1", "n2", "n3")
 SERVICES = 75
-PASS_S = 0.05
-"""A millisecond of CPU, with a quota of 20m. One pass for each moving Service takes over 1 s."""
+"""One slow pass for each of those that move takes over a second."""
 
 MANY = joined(
     node("n3"),
@@ -48,17 +46,6 @@ MANY = joined(
     ),
 )
 ALSO_ROUTED = BGP | {LAYER2: {"spec": {}}}
-
-
-@pytest.fixture
-def slow_down(monkeypatch):
-    monkeypatch.setattr("ferrolb.speaker.program.DEFAULT_WORKERS", 1)  # passes share one CPU
-
-    async def reconcile_slowly(announcer, key, reconcile=ServiceAnnouncer.reconcile):
-        await asyncio.sleep(PASS_S)
-        return await reconcile(announcer, key)
-
-    return lambda: monkeypatch.setattr(ServiceAnnouncer, "reconcile", reconcile_slowly)
 
 
 def announcers(cluster, *, since=0.0):
@@ -78,14 +65,14 @@ def announcers(cluster, *, since=0.0):
     ids=["pings first", "suspicion first", "the gossip's verdict first", "with BGP"],
 )
 @in_virtual_time
-async def test_the_frames_do_not_wait_for_the_passes(failover_s, also, slow_down):
+async def test_the_frames_do_not_wait_for_the_passes(failover_s, also, monkeypatch):
     timing = flags("gossip", failover_time_s=failover_s)
     async with running(SPEAKERS, MANY, also, timing, for_s=8) as cluster:
         lost = {ip for ip, names in announcers(cluster).items() if "n1" in names}
-        slow_down()
+        slow_down_passes(monkeypatch)
         cluster.unplug("n1")
         died_at = clock.now()
-        sight = await cluster.after(failover_s + 2 * SERVICES * PASS_S + REPORT_S)
+        sight = await cluster.after(failover_s + 2 * SERVICES * SLOW_PASS_S + REPORT_S)
         moves = announcers(cluster, since=died_at)
         assert len(lost) > 20
         assert {len(moves[ip]) for ip in lost} == {1}

@@ -1,7 +1,6 @@
 """A node with dozens of addresses fails: batches change when they move, and not where to."""
 
 import asyncio
-from datetime import datetime, timedelta
 
 import pytest
 from tests.fakes.memory_segment import replace_sockets_with_segment
@@ -12,6 +11,7 @@ from tests.support.fast_cluster import fast_cluster, power_off, served
 from tests.support.night import NODES, Output, ask, now
 from tests.support.ownership_world import started
 from tests.support.repetitions import amount
+from tests.support.work import slow_down_passes
 
 from ferrolb.decisions.failover import batches
 from ferrolb.decisions.failover.turns import SERVICES_PER_S, TURN_S
@@ -86,7 +86,7 @@ def test_an_owner_that_answers_for_other_addresses_than_the_first_vetoes():
 def test_each_service_is_told_why_it_has_moved(monkeypatch, tmp_path):
     replace_sockets_with_segment(monkeypatch)
     output = Output()
-    services = (obj for number in range(30) for obj in served(f"s{number}"))
+    services = (obj for number in range(60) for obj in served(f"s{number}"))
 
     async def main():
         objects = (pool("a", "10.0.0.0/24"), advertisement(), *services)
@@ -96,6 +96,7 @@ def test_each_service_is_told_why_it_has_moved(monkeypatch, tmp_path):
             await asyncio.sleep(100)
             lost = [name for name, seen in cluster.observe().items() if seen["layer2"] == "n1"]
             output.muted.add("n1")
+            slow_down_passes(monkeypatch)
             power_off(cluster, "n1", monkeypatch)
             died_at = now()
             await asyncio.sleep(20)
@@ -105,9 +106,10 @@ def test_each_service_is_told_why_it_has_moved(monkeypatch, tmp_path):
     lost, died_at = run_virtual(main())
     output.save(tmp_path)
     assert len(lost) > 6
+    moments = set()
     for name in lost:
         answer = ask(name, "--from", tmp_path, "--at", f"{died_at:%H:%M} UTC")
         assert answer["code"] == "speakerSilent", answer
-        moved_s = (datetime.fromisoformat(answer["change"]["at"]) - died_at) / timedelta(seconds=1)
-        assert 2 < moved_s < 5
-        assert "for 3." in answer["verdict"], answer
+        moments.add(answer["change"]["at"])
+        assert any("no answer for 3." in cause["text"] for cause in answer["causes"]), answer
+    assert len(moments) <= 2, "each successor has announced at one moment, whenever its passes came"

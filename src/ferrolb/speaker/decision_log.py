@@ -8,7 +8,7 @@ that.
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from ferrolb.decisions.announce import (
     Advertise,
@@ -62,6 +62,13 @@ _GONE: Final = frozenset(
     }
 )
 _MAX_CAUSE_CHARS: Final = 300
+
+
+class Timing(NamedTuple):
+    """When a decision has taken effect, and how long its addresses were unanswered before."""
+
+    at: float
+    outage_s: float | None
 
 
 class DecisionLogger:
@@ -129,7 +136,7 @@ class DecisionLogger:
         inputs: Inputs,
         decision: Announce | Withhold,
         *,
-        outage_s: float | None,
+        timing: Timing,
         state_of: Callable[[ServiceKey], tuple[str, str]] = lambda _: ("", ""),
         is_deserted: Callable[[NodeName], bool] = lambda _: False,
     ) -> None:
@@ -156,7 +163,7 @@ class DecisionLogger:
         if not is_recorded:
             return
         fields: dict[str, object] = {"kind": "layer2", "from": source, "to": target}
-        fields |= {"reason": reason, "for": outage_s and round(outage_s, 2)}
+        fields |= {"reason": reason, "for": timing.outage_s and round(timing.outage_s, 2)}
         fields["state"], fields["why"] = state_of(key)
         ips = () if service is None else addresses_of(service)
         self._log.add_service(
@@ -172,6 +179,7 @@ class DecisionLogger:
                 is_deserted=is_deserted(source),
             ),
             is_start=self._life.is_resuming,
+            at=timing.at,
         )
 
     def on_routes(

@@ -6,7 +6,6 @@ rotated. Services with the same inputs and result share a line.
 
 from __future__ import annotations
 
-import asyncio
 import json
 from itertools import chain
 from typing import TYPE_CHECKING, Final, TypeAlias
@@ -97,15 +96,16 @@ class DecisionLog:
         describe: Callable[[], Fields],
         *,
         is_start: bool = False,
+        at: float | None = None,
     ) -> None:
         """Queue a decision about a Service for the log.
 
         `describe` returns the fields to log. It is called only when the line is written, so it must
-        not read state that may change until then.
+        not read state that may change until then. `at` is when it took effect, if that is not now.
         """
         self._at_start += is_start
         if not is_start or self._at_start <= _MAX_AT_START:
-            self._wait(key, ips, describe)
+            self._wait(key, ips, describe, at)
         else:
             self._omitted_at_start += 1
             self._omit(key, clock.now())
@@ -119,10 +119,13 @@ class DecisionLog:
         self._report_omissions()
 
     def _wait(
-        self, subject: object, ips: Iterable[IPAddress] | None, describe: Callable[[], Fields]
+        self,
+        subject: object,
+        ips: Iterable[IPAddress] | None,
+        describe: Callable[[], Fields],
+        at: float | None = None,
     ) -> None:
-        loop = asyncio.get_running_loop()
-        self._waiting.append((loop.time(), subject, ips, describe))
+        self._waiting.append((clock.now() if at is None else at, subject, ips, describe))
         self._flush_later()
 
     def _flush_later(self) -> None:
@@ -235,7 +238,7 @@ class _Line:
         self._services: list[str] = []
 
     def has_room(self, at: float) -> bool:
-        return self.size < _MAX_PART_BYTES and at - self.at < _SAME_MOMENT_S
+        return self.size < _MAX_PART_BYTES and abs(at - self.at) < _SAME_MOMENT_S
 
     def add(self, entry: str) -> None:
         self.size += len(entry) + _ENTRY_OVERHEAD_BYTES

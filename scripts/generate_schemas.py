@@ -262,6 +262,9 @@ def _protobuf_tables() -> Schemas:
         for name in names:
             kinds[f"{api_version} {name}"] = f"{path}.{name}"
             wanted.append((path, name))
+    # Typed clients, such as Helm's, send it under the apiVersion of what they delete.
+    kinds["DeleteOptions"] = "meta/v1.DeleteOptions"
+    wanted.append(("meta/v1", "DeleteOptions"))
     tables: Schemas = {"kinds": kinds}
     while wanted:
         path, name = wanted.pop()

@@ -45,7 +45,8 @@ class UnsupportedProtobufError(ProtobufError):
 def decode_protobuf(body: bytes, tables: Tables, kinds: Mapping[str, str]) -> JsonObject:
     """Return the object in `body`, as JSON would have it.
 
-    `kinds` says which message the object of an "apiVersion kind" is.
+    `kinds` says which message the object of an "apiVersion kind" is. A kind that every group has,
+    such as DeleteOptions, is listed without an apiVersion.
 
     Raises:
         UnsupportedProtobufError: `kinds` does not have its kind.
@@ -56,7 +57,7 @@ def decode_protobuf(body: bytes, tables: Tables, kinds: Mapping[str, str]) -> Js
     envelope = dict(_fields(body[len(MAGIC) :]))
     identity = dict(_fields(_as_bytes(envelope.get(1, b""))))
     api_version, kind = (_text(identity.get(number, b"")) for number in (1, 2))
-    message = kinds.get(f"{api_version} {kind}")
+    message = kinds.get(f"{api_version} {kind}") or kinds.get(kind)
     if message is None:
         raise UnsupportedProtobufError(
             f"the development server reads {api_version} {kind} as JSON or YAML only: "

@@ -6,7 +6,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from deploy_components import COMPONENTS, DEPLOY, MONITORING, documents, generated, read, webhooks
-from deploy_schema import LISTED_KINDS, known_values, values_schema
+from deploy_schema import LISTED_KINDS, added_values, known_values, values_schema
+from version import RELEASED_VALUES
 
 from ferrolb.model.crds import crd_names, crd_text
 from ferrolb.model.rbac import (
@@ -33,9 +34,12 @@ def chart_files() -> dict[Path, str]:
     """Return each file's text."""
     alerts = _alerts()
     metallb = read(CHART / "metallb-values.yaml")[0]
-    schema = values_schema(read(CHART / "values.yaml")[0], alerts, metallb=metallb)
+    defaults = read(CHART / "values.yaml")[0]
+    added = added_values(defaults, [read(path)[0] for path in RELEASED_VALUES.glob("*.yaml")])
+    schema = values_schema(defaults, alerts, metallb=metallb, added=added)
     return {
         CHART / "values.schema.json": json.dumps(schema, indent=2) + "\n",
+        DATA / "added-values.yaml": generated(added),
         DATA / "alerts.yaml": generated(alerts),
         DATA / "known-values.yaml": generated(known_values(schema)),
         DATA / "rules.yaml": generated(_rules()),

@@ -1,4 +1,7 @@
-{{/* What the cluster already has. `helm template`, which Argo CD uses, finds no objects. */}}
+{{/*
+What the cluster already has. `helm template`, which Argo CD uses, finds no objects. Nor do previews
+by `--dry-run=client` or `helm diff`, although they know the cluster's APIs.
+*/}}
 
 {{/* Not empty if Helm talks to a cluster. `helm template` lists apps/v1beta1; no cluster serves it. */}}
 {{- define "ferrolb.hasCluster" -}}
@@ -6,12 +9,17 @@
 {{- if and ($apis.Has "v1/Service") (not ($apis.Has "apps/v1beta1")) }}yes{{ end }}
 {{- end }}
 
+{{/* Not empty if `lookup` asks the cluster. Then even a list without items has a kind. */}}
+{{- define "ferrolb.findsObjects" -}}
+{{- if lookup "apps/v1" "Deployment" .Release.Namespace "" }}yes{{ end }}
+{{- end }}
+
 {{/* Takes (list $ name). Not empty if the cluster lacks the namespace: an object in it would fail the release. */}}
 {{- define "ferrolb.lacksNamespace" -}}
 {{- $root := first . }}
 {{- $name := last . }}
-{{- if and (include "ferrolb.hasCluster" $root) (ne $name $root.Release.Namespace) }}
-{{- if not (lookup "v1" "Namespace" "" $name) }}yes{{ end }}
+{{- if and (ne $name $root.Release.Namespace) (not (lookup "v1" "Namespace" "" $name)) }}
+{{- include "ferrolb.findsObjects" $root }}
 {{- end }}
 {{- end }}
 

@@ -1,4 +1,4 @@
-{{/* What becomes of the values of MetalLB's charts; metallb-values.yaml lists them. */}}
+{{/* What becomes of the values of earlier charts: our own, and MetalLB's in metallb-values.yaml. */}}
 
 {{/* The value at (list $ "a.b") as JSON, under the key `value`; nothing if it is unset or empty. */}}
 {{- define "ferrolb.given" -}}
@@ -10,11 +10,42 @@
 {{- end }}
 
 {{/*
+Gives today's default to each missing value that an earlier chart lacked: `--reuse-values` puts that
+chart's defaults in place of values.yaml. Helm also removes a value that is set to null, so for
+these values null means the default.
+*/}}
+{{- define "ferrolb.addDefaults" -}}
+{{- $added := .Files.Get "generated/added-values.yaml" | fromYaml }}
+{{- /* Null has always removed a startup probe or its timeout. Both came with forwardingCheck. */}}
+{{- $speaker := .Values.speaker }}
+{{- $lacksBoth := and (not .Values.controller.startupProbe) $speaker.startupProbe (not $speaker.startupProbe.timeoutSeconds) }}
+{{- if and (hasKey $speaker "forwardingCheck") (not $lacksBoth) }}
+{{- $added = omit $added "controller.startupProbe" "speaker.startupProbe.timeoutSeconds" }}
+{{- end }}
+{{- range $path, $default := $added }}
+{{- $parent := $.Values }}
+{{- range splitList "." $path | initial }}{{ $parent = index $parent . | default dict }}{{ end }}
+{{- include "ferrolb.complete" (list $parent (dict (splitList "." $path | last) $default)) }}
+{{- end }}
+{{- end }}
+
+{{/* Takes (list map defaults), and adds the missing keys. `merge` would also replace false and 0. */}}
+{{- define "ferrolb.complete" -}}
+{{- $map := first . }}
+{{- range $key, $default := last . }}
+{{- if not (hasKey $map $key) }}
+{{- $_ := set $map $key $default }}
+{{- else if and (kindIs "map" $default) (kindIs "map" (get $map $key)) }}
+{{- include "ferrolb.complete" (list (get $map $key) $default) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
 Removes the values that the chart does not know, so that none reaches an object, and lists their
-names in .UnknownValues. It works on a copy, since a parent chart's templates may read them.
+names in .UnknownValues.
 */}}
 {{- define "ferrolb.dropUnknown" -}}
-{{- $_ := set . "Values" (deepCopy .Values) }}
 {{- $unknown := list }}
 {{- range $prefix, $names := .Files.Get "generated/known-values.yaml" | fromYaml }}
 {{- $map := $.Values }}
@@ -30,11 +61,16 @@ names in .UnknownValues. It works on a copy, since a parent chart's templates ma
 {{- end }}
 
 {{/*
-Drops unknown values, and copies renamed ones to their present names. Helm renders templates in no
-promised order, so each that depends on this includes it first; doing it again changes nothing.
+Adds missing values, drops unknown ones, and copies renamed ones to their present names. It works on
+a copy, since a parent chart's templates may read them. Helm renders templates in no promised order,
+so each includes this first; doing it again changes nothing.
 */}}
 {{- define "ferrolb.translate" -}}
-{{- if not (hasKey . "UnknownValues") }}{{ include "ferrolb.dropUnknown" . }}{{ end }}
+{{- if not (hasKey . "UnknownValues") }}
+{{- $_ := set . "Values" (deepCopy .Values) }}
+{{- include "ferrolb.addDefaults" . }}
+{{- include "ferrolb.dropUnknown" . }}
+{{- end }}
 {{- range $former, $names := (.Files.Get "metallb-values.yaml" | fromYaml).renamed }}
 {{- with include "ferrolb.given" (list $ $former) }}
 {{- $value := (fromJson .).value }}

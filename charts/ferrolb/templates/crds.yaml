@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if not .Values.observe.enabled }}
 {{- if .Values.crds.enabled }}
 {{- $argoCD := "argocd.argoproj.io/sync-options" }}

@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if not .Values.observe.enabled }}
 {{- if .Values.dashboard.enabled }}
 apiVersion: v1

@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if not .Values.observe.enabled }}
 {{- $prometheus := .Values.prometheus }}
 {{- $rules := (.Files.Get "generated/shared.yaml" | fromYaml).prometheus }}

@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if not .Values.observe.enabled }}
 {{- $apis := .Capabilities.APIVersions }}
 {{- /* Definitions that were just preinstalled may not be listed yet; Helm asks again later. */}}

@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if not .Values.observe.enabled }}
 {{- if include "ferrolb.hasWebhookService" . }}
 {{- /* The controller finds these objects by name, and writes the certificate and caBundle. */}}

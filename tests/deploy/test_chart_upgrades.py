@@ -1,0 +1,140 @@
+"""Upgrades from each released chart. `--reuse-values` puts its defaults in place of today's."""
+
+import json
+import re
+import shutil
+import subprocess
+
+import pytest
+from tests.fakes.devserver import run_devserver
+from tests.support.installers import CHART, ROOT, Helm, container_of, objects_in, pod_of
+from tests.support.repetitions import IS_LONG, variants
+
+pytestmark = pytest.mark.rule("DEP-8")
+
+DEFAULTS = {path.stem: path for path in sorted(ROOT.glob("scripts/released_values/*.yaml"))}
+WITHOUT_CHART = {"0.2.0", "0.3.0"}
+ALL_TEMPLATES = (
+    "--set=controller.replicas=2,controller.webhookMode=enabled,frrk8s.enabled=true",
+    "--set=openshift.enabled=true,networkpolicies.enabled=true,dashboard.enabled=true",
+    "--set=prometheus.serviceMonitor.enabled=true,prometheus.prometheusRule.enabled=true",
+    "--set=prometheus.serviceAccount=prometheus,prometheus.namespace=monitoring",
+    "--set=pools[0].name=lan,pools[0].addresses={192.0.2.0/24}",
+)
+OBSERVER = ("--set=observe.enabled=true,observe.summary=true", "--namespace=ferrolb-observer")
+both_helms = pytest.mark.parametrize("major", [3, 4])
+
+
+def with_defaults_of(release, folder):
+    chart = shutil.copytree(CHART, folder / release)
+    shutil.copyfile(DEFAULTS[release], chart / "values.yaml")
+    return chart
+
+
+def released_chart(release, folder):
+    revision = f"HEAD^{{/^Release {re.escape(release)}}}"
+    archive = subprocess.check_output(["git", "archive", revision, "charts"], cwd=ROOT)
+    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
+    return folder / "charts" / "ferrolb"
+
+
+@pytest.fixture
+def server(tmp_path):
+    with run_devserver(tmp_path) as up:
+        yield up
+
+
+def workloads(server):
+    items = server.kubectl.json("get", "deployments,daemonsets", "-n=metallb-system")["items"]
+    return {one["kind"]: {"kind": one["kind"], "spec": one["spec"]} for one in items}
+
+
+def test_the_defaults_of_every_release_are_kept():
+    versions = re.findall(r"^## (\S+) \(", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
+    assert DEFAULTS.keys() >= {*versions} - WITHOUT_CHART
+
+
+def test_each_template_completes_the_values_before_it_reads_one():
+    for path in CHART.glob("templates/[!_]*"):
+        text = path.read_text()
+        assert text.index('include "ferrolb.translate"') < text.index(".Values"), path.name
+
+
+@pytest.mark.parametrize("major", variants(4, long=[3]))
+@pytest.mark.parametrize("release", DEFAULTS)
+def test_a_value_that_a_release_lacked_takes_todays_default(tmp_path, release, major):
+    helm, reused = Helm(major), with_defaults_of(release, tmp_path)
+    for settings in (ALL_TEMPLATES, OBSERVER):
+        as_file = helm("template", CHART, f"--values={DEFAULTS[release]}", *settings)
+        assert helm("template", reused, *settings) == as_file
+
+
+@both_helms
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "controller.startupProbe.enabled=false",
+        "controller.startupProbe.initialDelaySeconds=0",
+        "speaker.forwardingCheck=report,speaker.cordonIsMaintenance=true",
+    ],
+)
+def test_a_new_value_can_be_set_in_the_upgrade(tmp_path, major, setting):
+    helm, reused = Helm(major), with_defaults_of("0.4.0", tmp_path)
+    as_file = helm("template", CHART, f"--values={DEFAULTS['0.4.0']}", f"--set={setting}")
+    assert helm("template", reused, f"--set={setting}") == as_file
+
+
+@both_helms
+def test_null_still_removes_a_default(major):
+    removed = {"startupProbe": None, "priorityClassName": None}
+    controller = removed | {"securityContext": {"runAsUser": None}}
+    found = Helm(major).render(values={"controller": controller, "speaker": removed})
+    for program in ("controller", "speaker"):
+        assert "startupProbe" not in container_of(found, program)
+        assert "priorityClassName" not in pod_of(found, program)
+    assert "runAsUser" not in pod_of(found, "controller")["securityContext"]
+
+
+@both_helms
+@pytest.mark.parametrize("release", DEFAULTS if IS_LONG else ["0.4.0"])
+def test_install_upgrade_roll_back_and_uninstall(server, tmp_path, release, major):
+    """The long profile has the history, and takes the release's templates too."""
+    helm = Helm(major, server.kubeconfig)
+    older = (released_chart if IS_LONG else with_defaults_of)(release, tmp_path)
+    file = tmp_path / "values.yaml"
+    file.write_text("{crds: {enabled: false}, speaker: {wanConfig: true}}")
+    helm("install", "ferrolb", older, f"--values={file}")
+    before = workloads(server)
+    for way in variants("--reuse-values", long=["--reset-then-reuse-values", f"--values={file}"]):
+        helm("upgrade", "ferrolb", CHART, way, "--set=speaker.netAdmin=true")
+        upgraded = workloads(server)
+        assert "--ml-wan-config" in container_of(upgraded, "speaker")["args"]
+        assert "NET_ADMIN" in json.dumps(upgraded)
+        assert "startupProbe" in container_of(upgraded, "controller")
+        helm("rollback", "ferrolb")
+        assert workloads(server) == before
+    helm("uninstall", "ferrolb")
+    assert workloads(server) == {}
+    assert server.kubectl.json("get", "secrets", "-n=metallb-system")["items"] == []
+
+
+@both_helms
+def test_a_preview_shows_what_the_upgrade_does(server, major):
+    def upgrade(*flags):
+        done = json.loads(helm("upgrade", "ferrolb", CHART, "--reuse-values", "-o=json", *flags))
+        return objects_in(done["manifest"]), done["info"]["notes"]
+
+    helm = Helm(major, server.kubeconfig)
+    values = {"crds": {"enabled": False}, "dropDeadEndpoints": ["default"]}
+    helm("install", "ferrolb", CHART, values=values)
+    objects, notes = upgrade()
+    assert objects["RoleBinding/ferrolb-dead-endpoints"]["metadata"]["namespace"] == "default"
+    previewed, remarks = upgrade("--dry-run=client")
+    assert previewed == objects
+    assert "WARNING" not in remarks
+    assert "--dry-run=server" in remarks
+    assert "--dry-run=server" not in notes
+
+    objects, notes = upgrade("--dry-run=server", "--set=dropDeadEndpoints={missing}")
+    assert "RoleBinding/ferrolb-dead-endpoints" not in objects
+    assert "no effect in the namespace missing" in notes

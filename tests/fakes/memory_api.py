@@ -22,6 +22,12 @@ def merge(old, patch):
     return kept | {k: merge(old.get(k), v) for k, v in patch.items() if v is not None}
 
 
+def _without(value, names):
+    if isinstance(value, dict):
+        return {key: _without(one, names) for key, one in value.items() if key not in names}
+    return [_without(one, names) for one in value] if isinstance(value, list) else value
+
+
 def _parse(path):
     parts = path.split("/")[3 if path.startswith("/api/") else 4 :]
     is_namespaced = parts[0] == "namespaces" and len(parts) > 2
@@ -60,12 +66,16 @@ class MemoryApi:
         """The programs' requests that write, by plural."""
         self.objects = defaultdict(dict)
         """By plural, then by namespace and name."""
+        self.pruned = {}
+        """By plural, the names of the fields that its CRD lacks."""
         self.version = 1
         self._history = defaultdict(list)
         self._watches = defaultdict(list)
 
     def put(self, plural, obj):
         self.version += 1
+        if plural in self.pruned:
+            obj = _without(obj, self.pruned[plural])
         meta = {"name": f"generated-{self.version}", **obj["metadata"]}
         key = meta.get("namespace", ""), meta["name"]
         old = self.objects[plural].get(key)

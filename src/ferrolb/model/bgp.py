@@ -112,6 +112,11 @@ class BgpPeer:
         """Whether the session is iBGP."""
         return self.peer_asn in (self.shown_asn, DynamicAsn.INTERNAL)
 
+    @property
+    def is_external_in_frr_k8s(self) -> bool:
+        """Whether the session is eBGP, whether or not frr-k8s gets `local_asn`."""
+        return not self.is_internal and self.peer_asn != self.my_asn
+
     def is_twin_of(self, other: BgpPeer) -> bool:
         """Return whether two BGPPeers differ in nothing but their names."""
         return replace(self, name=other.name) == other

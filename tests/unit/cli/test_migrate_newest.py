@@ -40,6 +40,13 @@ def test_prepending_stops_both_ways_unless_metallb_applies_it(tmp_path, version,
     assert codes_of(saved.check("--back")) == expected
 
 
+def test_prepending_for_an_ibgp_peer_stops_the_switch_from_frr_k8s(tmp_path):
+    saved = installed(tmp_path, "v0.16.2").bgp("frr-k8s").add(bgp_ad(asPathPrepend=2))
+    peer = saved.objects["BGPPeer/router"]["spec"]
+    peer["peerASN"] = peer["myASN"]
+    assert codes_of(saved.check()) == {"routeAttributeChanges"}
+
+
 @pytest.mark.parametrize("version", ["v0.16.3", "v0.16.10", "v0.17.0-rc1", "v1.0.0"])
 def test_a_later_release_gets_a_warning_and_the_commands(tmp_path, version):
     answer = installed(tmp_path, version).check()

@@ -3,7 +3,6 @@
 import asyncio
 import json
 from contextlib import AbstractAsyncContextManager
-from ipaddress import ip_network
 from itertools import pairwise
 from typing import Any
 
@@ -12,7 +11,7 @@ from tests.fakes.virtual_time import run_virtual
 from tests.support.background import in_background
 from tests.support.routing import parse_routing, peer_object
 
-from ferrolb.model import NodeName, Route
+from ferrolb.model import NodeName
 from ferrolb.platform.kube import (
     Cache,
     ForbiddenError,
@@ -342,20 +341,51 @@ def test_without_a_webhook_the_field_named_by_the_merge_error_is_left_out(
     run_virtual(story())
 
 
-@pytest.mark.parametrize("is_old", [False, True])
-def test_prepending_that_an_older_crd_drops_is_noticed_and_written_once(is_old: bool) -> None:
+@pytest.mark.parametrize(
+    ("lacking", "pruned"),
+    [
+        ((), set()),
+        (("disableMP", "dualStackAddressFamily", "passwordSecret"), set()),  # false or empty
+        (("localASN", "sourceaddress"), {"localASN", "sourceaddress"}),
+    ],
+)
+def test_only_pruned_fields_that_ask_for_something_are_written_again_each_minute(
+    lacking: tuple[str, ...], pruned: set[str]
+) -> None:
     async def story() -> None:
         cluster = Cluster()
-        route = Route(prefix=ip_network("10.0.0.1/32"), as_path_prepend=2)
-        cluster.wanted = FrrNode(node=NodeName("n1"), peers=PEER, routes={"router": (route,)})
-        if is_old:
-            cluster.defaults = cluster.wanted.spec()
-            del neighbors(cluster.defaults)[0]["toAdvertise"]["withAsPathPrepend"]
+        cluster.want(*SOURCED)
+        cluster.defaults = cluster.wanted.spec()
+        for name in lacking:
+            del neighbors(cluster.defaults)[0][name]
         async with cluster.running():
-            await asyncio.sleep(60)
-            assert (cluster.frr.lacks_prepending, len(cluster.writes)) == (is_old, 1)
+            for _ in range(150):
+                cluster.frr.touch()
+                await asyncio.sleep(1)
+            assert (cluster.frr.pruned, len(cluster.writes)) == (pruned, 3 if pruned else 1)
             cluster.want(*PEER)
-            await asyncio.sleep(60)
-            assert not cluster.frr.lacks_prepending
+            cluster.defaults = {}
+            await asyncio.sleep(2 * SPACING_S)
+            assert not cluster.frr.pruned
+
+    run_virtual(story())
+
+
+def test_a_pruned_field_arrives_although_the_upgrade_takes_the_webhook_away_for_a_while() -> None:
+    async def story() -> None:
+        cluster = Cluster()
+        cluster.want(*SOURCED)
+        cluster.defaults = FrrNode(node=NodeName("n1"), peers=PEER).spec()
+        async with cluster.running():
+            await asyncio.sleep(30)
+            cluster.defaults = {}
+            cluster.failure = ServerError("failed calling webhook", code=500)
+            await asyncio.sleep(100)
+            assert cluster.frr.pruned
+            cluster.failure = None
+            await asyncio.sleep(31)
+            assert (cluster.frr.pruned, cluster.frr.refusal) == (set(), "")
+            await asyncio.sleep(600)
+        assert len(cluster.writes) == 2
 
     run_virtual(story())

@@ -69,12 +69,10 @@ def native_condition(
         PREPEND: [each for each in advertisements if each.prepend],
         "asPathPrepend": [each for each in advertisements if each.as_path_prepend],
     }
+    external = [peer for peer in peers if not peer.is_internal]
     for setting, users in prepending.items():
-        if useless := [each for each in users if _is_internal(each, peers)]:
-            lines.append(
-                f"{setting} has no effect within one AS, use localPref or {MED}: "
-                f"BGPAdvertisement {_names(useless)}"
-            )
+        if useless := _only_internal(users, peers, external):
+            lines.append(_without_effect(setting, useless, instead=f"localPref or {MED}"))
     lines += [_describe_leftover(configuration, peers) for configuration in left]
     lines += _raw_frr_warnings(extras)
     if not (lines or peers):
@@ -104,6 +102,10 @@ def frr_k8s_condition(
     if not (peers or faults):
         return None
     lines = [*faults, *_raw_frr_warnings(extras)]
+    prepending = [each for each in advertisements if each.as_path_prepend]
+    external = [peer for peer in peers if peer.is_external_in_frr_k8s]
+    if useless := _only_internal(prepending, peers, external):
+        lines.append(_without_effect("asPathPrepend", useless, instead="localPref"))
     if annotated := [
         advertisement
         for advertisement in advertisements
@@ -124,10 +126,22 @@ def frr_k8s_condition(
     return _condition(lines, ConditionReason.FRR_K8S, message)
 
 
-def _is_internal(advertisement: BgpAdvertisement, peers: Sequence[BgpPeer]) -> bool:
-    """Return whether a BGPAdvertisement applies to at least one peer, and only to iBGP peers."""
-    own = [peer for peer in peers if advertisement.allows(peer.name)]
-    return bool(own) and all(peer.is_internal for peer in own)
+def _only_internal(
+    advertisements: Sequence[BgpAdvertisement],
+    peers: Sequence[BgpPeer],
+    external: Sequence[BgpPeer],
+) -> list[BgpAdvertisement]:
+    """Return the BGPAdvertisements that apply to some of the peers, but to no external one."""
+    return [
+        advertisement
+        for advertisement in advertisements
+        if any(advertisement.allows(peer.name) for peer in peers)
+        and not any(advertisement.allows(peer.name) for peer in external)
+    ]
+
+
+def _without_effect(setting: str, users: Sequence[BgpAdvertisement], *, instead: str) -> str:
+    return f"{setting} has no effect within one AS, use {instead}: BGPAdvertisement {_names(users)}"
 
 
 def _condition(faults: Sequence[str], reason: ConditionReason, message: str) -> Condition:

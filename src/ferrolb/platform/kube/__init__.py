@@ -162,6 +162,7 @@ from ferrolb.platform.kube.writers.managers import (
     decode_address_writer,
 )
 from ferrolb.platform.kube.writers.own_state import OwnPod, OwnState
+from ferrolb.platform.kube.writers.pruning import pruned_fields
 from ferrolb.platform.kube.writers.recorder import EventRecorder, RecorderSettings
 from ferrolb.platform.kube.writers.right_events import RightEvents
 from ferrolb.platform.kube.writers.service_status import ServiceStatusWriter
@@ -328,6 +329,7 @@ __all__ = [
     "parse_number",
     "parse_object",
     "pod_subject",
+    "pruned_fields",
     "refused_right",
     "review_token",
     "service_from",

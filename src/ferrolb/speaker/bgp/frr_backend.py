@@ -24,6 +24,14 @@ _MAX_OMISSIONS: Final = 5
 There may be hundreds; the rest are only counted.
 """
 
+_SETTINGS: Final = {
+    "sourceaddress": "sourceAddress",
+    "withAsPathPrepend": "asPathPrepend",
+    "withCommunity": "communities",
+    "withLocalPref": "localPref",
+}
+"""The settings that an FRRConfiguration has under another name."""
+
 _UNWRITTEN: Final = Obstacle("the route is not in the node's FRRConfiguration yet", is_pending=True)
 _ABSENT: Final = Obstacle("frr-k8s is not installed, or its resources may not be read")
 
@@ -159,8 +167,8 @@ class FrrBackend:
                 yield f"FRR rejects the node's configuration: {state.reload_error}"
 
     def _describe_omissions(self) -> Iterator[str]:
-        if self._frr.lacks_prepending:
-            yield "routes are sent without their asPathPrepend: upgrade frr-k8s to 0.0.27 or later"
+        if self._frr.pruned:
+            yield _describe_pruned(self._frr.pruned)
         if (form := self._frr.form) is not None:
             for peer in self._config.peers:
                 for omission in form.without(peer):
@@ -189,3 +197,13 @@ class FrrBackend:
             bfd_profiles=self._config.bfd_profiles,
             addresses=self._sources,
         )
+
+
+def _describe_pruned(fields: frozenset[str]) -> str:
+    """Name all fields in one line, because `ferrolb status` quotes only a condition's first."""
+    names = (f"{_SETTINGS[one]} ({one})" if one in _SETTINGS else one for one in sorted(fields))
+    version = " to 0.0.27 or later" if "withAsPathPrepend" in fields else ""
+    return (
+        f"the API server drops {', '.join(names)} from the FRRConfiguration: "
+        f"upgrade frr-k8s and its CRDs{version}"
+    )

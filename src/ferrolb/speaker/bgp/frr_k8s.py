@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.model import array_at
 from ferrolb.platform import clock
 from ferrolb.platform.kube import (
     ApiError,
@@ -17,6 +16,7 @@ from ferrolb.platform.kube import (
     half_to_full,
     is_outage,
     is_refusal,
+    pruned_fields,
 )
 from ferrolb.platform.reconcile import Backoff, Need, Overwrites
 
@@ -48,7 +48,10 @@ comparison, MetalLB's speakers wait 3 s before each write.
 """
 
 RETRY_S: Final = 60.0
-"""Seconds until writing the FRRConfiguration is retried if frr-k8s is not installed."""
+"""Seconds until the FRRConfiguration is written again, if its CRD is missing or lacks a field.
+
+Speakers do not watch that CRD, so only a write shows that frr-k8s was installed or upgraded.
+"""
 
 PAUSES: Final = Backoff(base_s=SPACING_S, cap_s=30.0)
 """The backoff after failed writes of the FRRConfiguration.
@@ -97,7 +100,7 @@ class FrrK8s:
 
         `wanted` returns the desired configuration. The caller keeps `decided` set while no Service
         waits to be reconciled; writes wait up to `PATIENCE_S` for that. `reported` is called when
-        `refusal` or `form` changes.
+        `refusal`, `form` or `pruned` changes.
         """
         self._configurations = configurations
         self._writer = writer
@@ -111,8 +114,9 @@ class FrrK8s:
         """The API's error for the last write of the FRRConfiguration; empty after a success."""
         self.form: FrrForm | None = None
         """The variant of the FRRConfiguration that frr-k8s accepted last."""
-        self.lacks_prepending = False
-        """Whether the API server drops `withAsPathPrepend`, which an older CRD does not have."""
+        self.pruned: frozenset[str] = frozenset()
+        """The fields that the API server has dropped, because an older CRD does not have them."""
+        self._rewrite_at = 0.0  # from then on, pruned fields are offered again
         # forms that are not tried again before `_recheck_at`
         self._refused: set[FrrForm] = set()
         self._recheck_at = 0.0
@@ -197,9 +201,10 @@ class FrrK8s:
             if form in self._refused:
                 continue
             spec = node.spec(form)
-            if self._is_true(found, spec, is_needed=not node.is_empty):
-                self._check_prepending(spec, found)
-                return self._accept(form, now=now)
+            pruned = pruned_fields(spec, _spec(found))
+            is_due = bool(pruned) and now >= self._rewrite_at
+            if self._is_true(found, spec, is_needed=not node.is_empty) and not is_due:
+                return self._accept(form, pruned, now=now)
             need = Need(wanted=spec, found=_spec(found), cause=spec)
             wait_s = self._overwrites.wait_s(_KEY, need, now=now)
             if wait_s:
@@ -218,8 +223,8 @@ class FrrK8s:
             self._written = (spec, _spec(written))
             self._overwrites.written(_KEY, need, left=_spec(written), now=now)
             self._configurations.put_written(written)
-            self._check_prepending(spec, written)
-            return self._accept(form, now=now)
+            self._rewrite_at = now + RETRY_S
+            return self._accept(form, pruned_fields(spec, _spec(written)), now=now)
         self._refused.clear()
         if refusal is None:
             return RequeueAfter(SPACING_S)
@@ -243,13 +248,18 @@ class FrrK8s:
             self._recheck_at = now + RECHECK_S
         self._refused.add(form)
 
-    def _accept(self, form: FrrForm, *, now: float) -> RequeueAfter | None:
+    def _accept(self, form: FrrForm, pruned: frozenset[str], *, now: float) -> RequeueAfter | None:
         if form != self.form:
             self._merged_at = now + MERGE_S
-        self._report("", form)
+        self._report("", form, pruned)
+        deadlines = []
         if self._merge_error and now < self._merged_at:
-            return RequeueAfter(self._merged_at - now)
-        return RequeueAfter(self._recheck_at - now) if self._refused else None
+            deadlines.append(self._merged_at)
+        if self._refused:
+            deadlines.append(self._recheck_at)
+        if pruned:
+            deadlines.append(self._rewrite_at)
+        return RequeueAfter(min(deadlines) - now) if deadlines else None
 
     def _fail(self, error: ApiError, *, now: float) -> None:
         """Back off after a failed write; changes in the meantime do not shorten the wait."""
@@ -258,20 +268,15 @@ class FrrK8s:
         else:
             self._failures += 1
             wait_s = max(SPACING_S, PAUSES.delay_s(self._failures, half_to_full))
-            self._report(error.message, self.form)
+            self._report(error.message, self.form, self.pruned)
         self._next_at = now + wait_s
         error.wait_at_least(wait_s)
 
-    def _report(self, refusal: str, form: FrrForm | None) -> None:
-        if (refusal, form) != (self.refusal, self.form):
+    def _report(self, refusal: str, form: FrrForm | None, pruned: frozenset[str]) -> None:
+        if (refusal, form, pruned) != (self.refusal, self.form, self.pruned):
             self.refusal = refusal
             self.form = form
-            self._reported()
-
-    def _check_prepending(self, spec: JsonObject, stored: RawObject | None) -> None:
-        lacks_prepending = _has_prepending(spec) and not _has_prepending(_spec(stored))
-        if lacks_prepending != self.lacks_prepending:
-            self.lacks_prepending = lacks_prepending
+            self.pruned = pruned
             self._reported()
 
     def _is_true(self, found: RawObject | None, spec: JsonObject, *, is_needed: bool) -> bool:
@@ -279,14 +284,6 @@ class FrrK8s:
             return not is_needed
         # a later version of the resource may have fields with defaults that are not known here
         return _spec(found) == spec or (spec, _spec(found)) == self._written
-
-
-def _has_prepending(spec: Json) -> bool:
-    return any(
-        array_at(neighbor, "toAdvertise", "withAsPathPrepend")
-        for router in array_at(spec, "bgp", "routers")
-        for neighbor in array_at(router, "neighbors")
-    )
 
 
 def _spec(obj: RawObject | None) -> Json:

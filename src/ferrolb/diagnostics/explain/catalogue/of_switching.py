@@ -70,3 +70,11 @@ PATH_ANNOTATION = LOCAL_PREF_CHANGES.variant(
     ByHand("remove that, and let the router choose by localPref or communities"),
     concerns=(Kind.OBJECT,),
 )
+PREPEND_WITHIN_AS = LOCAL_PREF_CHANGES.variant(
+    (
+        "only MetalLB applies asPathPrepend of BGPAdvertisement {ref.name:short} to iBGP peers, "
+        "which drop such routes, so routers would choose other nodes"
+    ),
+    ByHand("name only eBGP peers in its spec.peers, or use localPref instead"),
+    concerns=(Kind.OBJECT,),
+)

@@ -61,12 +61,17 @@ def _advertisements(snapshot: Snapshot) -> dict[ObjectRef, BgpAdvertisement]:
 
 
 def _prepending(snapshot: Snapshot, metallb: list[Release]) -> Iterator[Finding]:
-    """Yield a finding for each `asPathPrepend` that MetalLB ignores or rejects."""
+    """Yield a finding for each `asPathPrepend` that MetalLB ignores, rejects or sends by iBGP."""
     is_too_old = any(release.lacks(releases.AS_PATH_PREPEND) for release in metallb)
-    if is_too_old or snapshot.installation.bgp_type != "frr-k8s":
-        for ref, advertisement in _advertisements(snapshot).items():
-            if advertisement.as_path_prepend:
-                yield of_switching.PREPEND_FIELD(ref=ref)
+    peers = [read_peer(obj)[0] for obj in snapshot.own(PEER_KIND)]
+    internal = [peer.name for peer in peers if not peer.is_external_in_frr_k8s]
+    for ref, advertisement in _advertisements(snapshot).items():
+        if not advertisement.as_path_prepend:
+            continue
+        if is_too_old or snapshot.installation.bgp_type != "frr-k8s":
+            yield of_switching.PREPEND_FIELD(ref=ref)
+        elif any(map(advertisement.allows, internal)):
+            yield of_switching.PREPEND_WITHIN_AS(ref=ref)
 
 
 def _annotations(snapshot: Snapshot) -> Iterator[Finding]:

@@ -143,7 +143,7 @@ def _neighbor(peer: BgpPeer, routes: _Routes, form: FrrForm) -> JsonObject:
         **form.extras(peer),
         **_timers(peer),
         **_password(peer),
-        "toAdvertise": _to_advertise_field(routes),
+        "toAdvertise": _to_advertise_field(peer, routes),
         "toReceive": {"allowed": {"mode": _FILTERED}},
     }
     if peer.bfd_profile:
@@ -190,7 +190,7 @@ def _password(peer: BgpPeer) -> JsonObject:
     return {"passwordSecret": secret}
 
 
-def _to_advertise_field(routes: _Routes) -> JsonObject:
+def _to_advertise_field(peer: BgpPeer, routes: _Routes) -> JsonObject:
     allowed: JsonObject = {"mode": _FILTERED}
     if routes:
         allowed["prefixes"] = [text for text, _ in routes]
@@ -206,7 +206,8 @@ def _to_advertise_field(routes: _Routes) -> JsonObject:
     by_count = _group_prefixes(
         routes, lambda route: [route.as_path_prepend] if route.as_path_prepend else []
     )
-    if by_count:
+    # frr-k8s would prepend for iBGP too, and the router drops such a path as a loop.
+    if by_count and peer.is_external_in_frr_k8s:
         found["withAsPathPrepend"] = [
             {"asPathPrepend": count, "prefixes": by_count[count]} for count in sorted(by_count)
         ]

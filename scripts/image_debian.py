@@ -53,3 +53,5 @@ def unpack(packages: Iterable[Path], root: Path) -> None:
         files = run("dpkg-deb", "--fsys-tarfile", package)
         run(*tar, *_TAKEN.get(name, ()), folder=root, given=files)
         (listed / name).write_bytes(run("dpkg-deb", "--field", package))
+        # Scanners list a binary that no package claims once more, as unpatched upstream software.
+        (listed / f"{name}.md5sums").write_bytes(run("dpkg-deb", "--info", package, "md5sums"))

@@ -5,13 +5,14 @@ import re
 from collections.abc import Iterator
 from email.message import Message
 from email.parser import HeaderParser
-from importlib.metadata import distributions
 from pathlib import Path
 from urllib.parse import quote
 
+from image_wheels import Component, component, wheel_components
+
 
 def bill_of_materials(root: Path, libraries: Path, *, version: str) -> str:
-    """List the Debian packages below `root` and the Python libraries in `libraries`.
+    """List the Debian packages below `root`, the wheels in `libraries`, and what is inside them.
 
     It names no time and no random number, so the same image has the same list.
     """
@@ -26,20 +27,29 @@ def bill_of_materials(root: Path, libraries: Path, *, version: str) -> str:
         "version": version,
         "licenses": [{"license": {"id": "Apache-2.0"}}],
     }
-    parts = [*_debian(root, release), *_python(libraries)]
+    wheels = list(wheel_components(libraries))
+    parts = [*_debian(root, release), *(wheel for wheel, _ in wheels)]
+    inside = {part["bom-ref"]: part for _, linked in wheels for part in linked}
+    dependencies = {"ferrolb": parts} | {wheel["bom-ref"]: linked for wheel, linked in wheels}
     document = {
         "bomFormat": "CycloneDX",
         "specVersion": "1.5",
         "version": 1,
         "metadata": {"component": {"bom-ref": "ferrolb", **ferrolb}},
-        "components": [{"bom-ref": "system", **system}, *parts],
-        "dependencies": [{"ref": "ferrolb", "dependsOn": [str(part["bom-ref"]) for part in parts]}],
+        "components": [{"bom-ref": "system", **system}, *parts, *inside.values()],
+        "dependencies": [
+            {"ref": ref, "dependsOn": sorted({part["bom-ref"] for part in needed})}
+            for ref, needed in dependencies.items()
+            if needed
+        ],
     }
     return json.dumps(document, indent=1) + "\n"
 
 
-def _debian(root: Path, release: dict[str, str]) -> Iterator[dict[str, object]]:
+def _debian(root: Path, release: dict[str, str]) -> Iterator[Component]:
     for listed in sorted((root / "var/lib/dpkg/status.d").iterdir()):
+        if listed.suffix == ".md5sums":
+            continue
         control = HeaderParser().parsestr(listed.read_text(encoding="utf-8"))
         name, version = control["Package"], control["Version"]
         distribution = f"{release['ID']}-{release['VERSION_ID']}"
@@ -47,7 +57,10 @@ def _debian(root: Path, release: dict[str, str]) -> Iterator[dict[str, object]]:
         source, source_version = _source_of(control)
         upstream = quote(f"{source}@{source_version}", safe="")  # as Syft writes it for Grype
         purl = f"{place}?arch={control['Architecture']}&distro={distribution}&upstream={upstream}"
-        yield {**_library(name, version, purl), "properties": _for_trivy(source, source_version)}
+        yield component(name, version, purl) | {
+            "licenses": _licences_of(name, root),
+            "properties": _for_trivy(source, source_version),
+        }
 
 
 def _source_of(control: Message) -> tuple[str, str]:
@@ -69,13 +82,11 @@ def _for_trivy(source: str, version: str) -> list[dict[str, str]]:
     ]
 
 
-def _python(libraries: Path) -> Iterator[dict[str, object]]:
-    found = {
-        each.name.lower().replace("_", "-"): each for each in distributions(path=[str(libraries)])
-    }
-    for name, each in sorted(found.items()):
-        yield _library(name, each.version, f"pkg:pypi/{name}@{each.version}")
-
-
-def _library(name: str, version: str, purl: str) -> dict[str, object]:
-    return {"bom-ref": purl, "type": "library", "name": name, "version": version, "purl": purl}
+def _licences_of(package: str, root: Path) -> list[Component]:
+    """Return the licences of the files of a package's source, as its copyright file names them."""
+    path = f"usr/share/doc/{package}/copyright"
+    text = (root / path).read_text(encoding="utf-8")
+    names = {f"see /{path}"}
+    if text.startswith("Format:"):  # Debian's machine-readable form
+        names = set(re.findall(r"^License: *(\S.*?) *$", text, re.MULTILINE))
+    return [{"license": {"name": name}} for name in sorted(names)]

@@ -1,6 +1,7 @@
 """What is in the container image, and that it starts where nothing can be written."""
 
 import json
+import re
 import struct
 import subprocess
 import sys
@@ -94,7 +95,8 @@ def test_bill_of_materials_names_every_part(image: BuiltImage):
     pinned = Path("requirements/run.txt").read_text()
     installed = len(list(libraries.glob("*.dist-info")))
     assert installed == sum(name in parts for name in _names(pinned))
-    packages = {path.name for path in (image.root / "var/lib/dpkg/status.d").iterdir()}
+    listed = (image.root / "var/lib/dpkg/status.d").iterdir()
+    packages = {path.name.removesuffix(".md5sums") for path in listed}
     assert packages <= parts
     for package in packages:
         assert (image.root / "usr/share/doc" / package / "copyright").exists()
@@ -109,6 +111,39 @@ def test_bill_of_materials_names_debian_13_and_each_source_package(image: BuiltI
         assert {"name": "aquasecurity:trivy:SrcName", "value": source} in parts[package][
             "properties"
         ]
+
+
+def test_a_package_claims_each_of_debians_binaries(image: BuiltImage):
+    """Otherwise scanners list it once more, as upstream's release without Debian's patches."""
+    sums = image.root.glob("var/lib/dpkg/status.d/*.md5sums")
+    claimed = {line.split(maxsplit=1)[1] for one in sums for line in one.read_text().splitlines()}
+    binaries = {str(path.relative_to(image.root)) for path in _binaries(image)}
+    assert "usr/bin/python3.13" in binaries
+    assert {name for name in binaries - claimed if not name.startswith("usr/local/")} == set()
+
+
+def test_bill_of_materials_names_what_is_inside_wheels_and_all_licences(image: BuiltImage):
+    bill = json.loads(image.archive.with_suffix(".cdx.json").read_text())
+    parts = {part["bom-ref"]: part for part in bill["components"]}
+    assert len(parts) == len(bill["components"])
+    assert [ref for ref, part in parts.items() if not part.get("licenses")] == ["system"]
+    inside = {one["ref"].partition("@")[0]: one["dependsOn"] for one in bill["dependencies"]}
+    assert {ref for refs in inside.values() for ref in refs} == parts.keys() - {"system"}
+
+    [rust] = [path for path in _binaries(image) if path.name.startswith("_rust")]
+    [version] = set(re.findall(r"OpenSSL (\d+\.\d+\.\d+) \d+ \w{3} ", rust.read_text("latin-1")))
+    openssl = f"pkg:generic/openssl@{version}"
+    assert openssl in inside["pkg:pypi/cryptography"]
+    assert parts[openssl]["cpe"].startswith(f"cpe:2.3:a:openssl:openssl:{version}:")
+    crates = {parts[ref]["name"] for ref in inside["pkg:pypi/cryptography"]}
+    assert "pyo3" in crates
+    assert "cc" not in crates  # it only built the wheel
+    assert re.fullmatch(r"pkg:generic/libyaml@0\.\d+\.\d+", *inside["pkg:pypi/pyyaml"])
+
+
+def _binaries(image: BuiltImage) -> list[Path]:
+    files = (path for path in image.root.rglob("*") if path.is_file() and not path.is_symlink())
+    return [path for path in files if path.read_bytes()[:4] == b"\x7fELF"]
 
 
 def _names(requirements: str) -> list[str]:

@@ -245,19 +245,21 @@ $(SITE_VENV)/.set-up: requirements/site.txt
 	$(SITE_VENV)/bin/pip install --quiet --disable-pip-version-check --no-deps --require-hashes -r $<
 	@touch $@
 
-lock: ### resolve the dependencies again into requirements/ (needs uv)
-	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
-	  --extra dev --no-emit-package ferrolb pyproject.toml -o requirements/dev.txt
-	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
-	  --constraint requirements/dev.txt --no-emit-package ferrolb pyproject.toml -o requirements/run.txt
-	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
-	  --constraint requirements/dev.txt requirements/browser.in -o requirements/browser.txt
-	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
-	  --constraint requirements/dev.txt requirements/mutate.in -o requirements/mutate.txt
-	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
-	  requirements/site.in -o requirements/site.txt
-	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
-	  requirements/profile.in -o requirements/profile.txt
+RESOLVE = build/uv/bin/uv pip compile --quiet --upgrade --universal --python-version 3.11 --generate-hashes --no-header
+
+lock: build/uv/.set-up ### pin the newest version of each dependency in requirements/
+	$(RESOLVE) --extra dev --no-emit-package ferrolb pyproject.toml -o requirements/dev.txt
+	$(RESOLVE) --constraint requirements/dev.txt --no-emit-package ferrolb pyproject.toml -o requirements/run.txt
+	$(RESOLVE) --constraint requirements/dev.txt requirements/browser.in -o requirements/browser.txt
+	$(RESOLVE) --constraint requirements/dev.txt requirements/mutate.in -o requirements/mutate.txt
+	$(RESOLVE) requirements/site.in -o requirements/site.txt
+	$(RESOLVE) requirements/profile.in -o requirements/profile.txt
+	$(RESOLVE) requirements/lock.in -o requirements/lock.txt
+
+build/uv/.set-up: requirements/lock.txt | $(STAMP)
+	rm -rf $(@D)
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target $(@D) -r $<
+	@touch $@
 
 hooks: $(STAMP) ### check format, lint and links before each commit in this clone
 	git config core.hooksPath scripts/hooks

@@ -1,11 +1,14 @@
 """Make a release: release.py VERSION PART...; `make release VERSION=1.2.3` runs it.
 
-Commits the new version, runs the parts that this tree has not passed, and tags only when all have.
-It refuses while any other long suite is failing. A second call resumes. It pushes nothing.
+Commits the newest dependencies and the new version, runs the parts that this tree has not passed,
+and tags only when all have. It refuses while any other long suite is failing. A second call
+resumes. It pushes nothing.
 """
 
 import os
 import re
+import shutil
+import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -31,6 +34,7 @@ from version import (
     CHART,
     IMAGE_FILES,
     RELEASED_DIGEST,
+    RELEASED_VALUES,
     ROOT,
     VERSION_FILE,
     image_name,
@@ -55,9 +59,11 @@ def release(version: str, parts: Sequence[Part]) -> None:
     if variable := results.selecting_variable():
         raise ReleaseError(f"unset {variable}: a release needs all tests")
     _check_long_suites(parts)
+    os.environ.pop("MAKEFLAGS", None)  # such as --ignore-errors
+    if unreleased_version() is None:  # later, new pins would void the parts that have passed
+        _commit_newest_pins()
     _commit_version(version)
 
-    os.environ.pop("MAKEFLAGS", None)  # such as --ignore-errors
     os.environ["FERROLB_TEST_STRICT"] = "1"
     tree = results.current_tree()
     run_parts(missing_parts(parts, tree), partial(results.record, tree))
@@ -103,14 +109,26 @@ def _check_long_suites(parts: Sequence[Part]) -> None:
         )
 
 
+def _commit_newest_pins() -> None:
+    """Refresh `requirements/`: wheels have libraries inside that Debian's updates do not reach."""
+    files = sorted(ROOT.glob("requirements/*.txt"))
+    with _rollback_on_failure(files):
+        if subprocess.run(["make", "lock"], cwd=ROOT, check=False).returncode:
+            raise ReleaseError("make lock failed, so the dependencies may be outdated")
+        if results.uncommitted_changes():
+            git("commit", "--message", "Pin the newest versions of all dependencies", "--", *files)
+
+
 def _commit_version(version: str) -> None:
     """Make the tree what will be released, but for the date. The fragments stay until then."""
-    files = [CHANGELOG, *IMAGE_FILES, CHART / "Chart.yaml", VERSION_FILE, RELEASED_DIGEST]
+    values = RELEASED_VALUES / f"{version}.yaml"
+    files = [CHANGELOG, *IMAGE_FILES, CHART / "Chart.yaml", values, VERSION_FILE, RELEASED_DIGEST]
     with _rollback_on_failure(files):
         write_section(version, UNRELEASED)
         for path in IMAGE_FILES:
             path.write_text(manifest_for(image_name(version), path), encoding="utf-8")
         set_chart_version(CHART, version, version)
+        shutil.copyfile(CHART / "values.yaml", values)
         set_version(VERSION_FILE, version)
         RELEASED_DIGEST.write_text(f"{source_digest()}\n", encoding="utf-8")
         if results.uncommitted_changes():

@@ -21,11 +21,19 @@ ENTRY = f"""
 GATE = test +site
 OURS = --old-file=setup STAMP= BIN={Path(sys.executable).parent} RELEASE_PARTS='$(GATE)'
 release test-long: ; @$(MAKE) --no-print-directory --file=Makefile $(OURS) $@
+lock: ; @[ ! -e ../$@.sh ] || . ../$@.sh
 .DEFAULT:
 \t@echo $@$(MINUTES) >> ../ran; cp src/ferrolb/__init__.py ../tested
 \t@[ ! -e ../$@.sh ] || . ../$@.sh
 """
 """Make prefers this GNUmakefile. A part notes its name, and runs its script if there is one."""
+OWN_FILES = {
+    "GNUmakefile": ENTRY,
+    "charts/ferrolb/values.yaml": "new: true\n",
+    "requirements/run.txt": "library==1\n",
+    "scripts/released_values/0.1.0.yaml": "{}\n",
+    "tests/results.tsv": "",
+}
 
 
 def run(folder, *command, check=True):
@@ -62,7 +70,7 @@ def make_repository(folder, files):
         *(f"scripts/{name}.py" for name in SCRIPTS),
     )
     copies = {name: (ROOT / name).read_text() for name in names}
-    commit(folder, copies | {"GNUmakefile": ENTRY, "tests/results.tsv": ""} | files)
+    commit(folder, copies | OWN_FILES | files)
     return folder
 
 

@@ -71,6 +71,28 @@ def test_release_sets_the_version_commits_and_tags(repository):
         assert (repository / name).read_text() == FILES[name].replace("1.9.0", "1.10.0")
 
 
+def test_release_keeps_the_charts_defaults_for_later_upgrades(repository):
+    run(repository, "make", *RELEASE)
+    assert git(repository, "show", "v2.0.0:scripts/released_values/2.0.0.yaml") == "new: true"
+
+
+def test_release_refreshes_the_pins_before_its_tests_but_not_when_it_resumes(repository):
+    set_recipe(repository, "lock", "echo library==2 > requirements/run.txt")
+    set_recipe(repository, "test", "grep -q ==2 requirements/run.txt")
+    set_recipe(repository, "site", "false")
+    targets_run_by(repository, *RELEASE, passes=False)
+    set_recipe(repository, "lock", "echo library==3 > requirements/run.txt")
+    set_recipe(repository, "site", "true")
+    assert targets_run_by(repository, *RELEASE) == ["site"]
+    assert git(repository, "show", "v2.0.0:requirements/run.txt") == "library==2"
+    assert tag_of_build(repository) == "2.0.0"
+
+
+def test_release_is_refused_if_the_pins_cannot_be_refreshed(repository):
+    set_recipe(repository, "lock", "echo half > requirements/run.txt; false")
+    assert "make lock failed" in refusal(repository, "2.0.0")
+
+
 def test_changelog_has_the_fragments_by_kind_and_the_newest_release_first(repository):
     run(repository, "make", "release", "VERSION=2.0.0")
     run(repository, "make", "release", "VERSION=2.0.1")

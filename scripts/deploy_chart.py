@@ -41,6 +41,7 @@ def chart_files() -> dict[Path, str]:
         CHART / "values.schema.json": json.dumps(schema, indent=2) + "\n",
         DATA / "added-values.yaml": generated(added),
         DATA / "alerts.yaml": generated(alerts),
+        DATA / "defaults.yaml": generated(defaults),
         DATA / "known-values.yaml": generated(known_values(schema)),
         DATA / "rules.yaml": generated(_rules()),
         DATA / "shared.yaml": generated(_shared()),

@@ -141,6 +141,7 @@ def values_schema(
     schema = _infer("", "", defaults)
     for path in added:
         _make_optional(schema, path.split("."))
+    _accept_null(schema, defaults)
     top = schema["properties"]
     # Helm adds `global` to subcharts; `enabled` is the usual condition in a parent chart.
     top["global"] = top["crds"]["properties"]["global"] = _MAP
@@ -188,6 +189,24 @@ def _make_optional(schema: Schema, path: list[str]) -> None:
         schema["required"] = required
     for child in part.get("properties", ()):
         _make_optional(part, [child])
+
+
+def _accept_null(schema: Schema, defaults: dict[str, Any]) -> None:
+    """Let each optional value be null. With `--reuse-values`, Helm does not remove a null."""
+    properties = schema.get("properties", {})
+    for name in defaults.keys() & properties.keys():
+        if isinstance(defaults[name], dict):
+            _accept_null(properties[name], defaults[name])
+        if name not in schema.get("required", ()):
+            properties[name] = _or_null(properties[name])
+
+
+def _or_null(schema: Schema) -> Schema:
+    for key, null in (("type", "null"), ("enum", None), ("anyOf", {"type": "null"})):
+        if key in schema:
+            choices = schema[key] if isinstance(schema[key], list) else [schema[key]]
+            return schema if null in choices else schema | {key: [*choices, null]}
+    return schema
 
 
 def known_values(schema: Schema, prefix: str = "") -> dict[str, str]:

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 
 import pytest
+import yaml
 from tests.fakes.devserver import run_devserver
 from tests.support.installers import CHART, ROOT, Helm, container_of, objects_in, pod_of
 from tests.support.repetitions import IS_LONG, variants
@@ -23,6 +24,7 @@ ALL_TEMPLATES = (
 )
 OBSERVER = ("--set=observe.enabled=true,observe.summary=true", "--namespace=ferrolb-observer")
 both_helms = pytest.mark.parametrize("major", [3, 4])
+helm_3_if_long = pytest.mark.parametrize("major", variants(4, long=[3]))
 
 
 def with_defaults_of(release, folder):
@@ -49,6 +51,16 @@ def workloads(server):
     return {one["kind"]: {"kind": one["kind"], "spec": one["spec"]} for one in items}
 
 
+def nulls(defaults, schema):
+    """Return values that remove every default which the schema does not require."""
+    required = schema.get("required", ())
+    return {
+        name: nulls(default, schema["properties"][name]) if name in required else None
+        for name, default in defaults.items()
+        if isinstance(default, dict) or name not in required
+    }
+
+
 def test_the_defaults_of_every_release_are_kept():
     versions = re.findall(r"^## (\S+) \(", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
     assert DEFAULTS.keys() >= {*versions} - WITHOUT_CHART
@@ -60,7 +72,7 @@ def test_each_template_completes_the_values_before_it_reads_one():
         assert text.index('include "ferrolb.translate"') < text.index(".Values"), path.name
 
 
-@pytest.mark.parametrize("major", variants(4, long=[3]))
+@helm_3_if_long
 @pytest.mark.parametrize("release", DEFAULTS)
 def test_a_value_that_a_release_lacked_takes_todays_default(tmp_path, release, major):
     helm, reused = Helm(major), with_defaults_of(release, tmp_path)
@@ -69,7 +81,7 @@ def test_a_value_that_a_release_lacked_takes_todays_default(tmp_path, release, m
         assert helm("template", reused, *settings) == as_file
 
 
-@both_helms
+@helm_3_if_long
 @pytest.mark.parametrize(
     "setting",
     [
@@ -118,7 +130,21 @@ def test_install_upgrade_roll_back_and_uninstall(server, tmp_path, release, majo
     assert server.kubectl.json("get", "secrets", "-n=metallb-system")["items"] == []
 
 
-@both_helms
+@helm_3_if_long
+def test_nulls_can_be_reused(server, major):
+    helm = Helm(major, server.kubeconfig)
+    schema = json.loads((CHART / "values.schema.json").read_text())
+    values = nulls(yaml.safe_load((CHART / "values.yaml").read_text()), schema)
+    values["image"]["repository"] = "registry.example/ferrolb"
+    del values["speaker"]["memberlist"]["mlSecretKeyPath"]  # a mount needs its path
+    values["crds"]["enabled"] = False
+    values["controller"]["securityContext"] = {"runAsUser": None}
+    installed = json.loads(helm("install", "ferrolb", CHART, "-o=json", values=values))
+    upgraded = json.loads(helm("upgrade", "ferrolb", CHART, "-o=json", "--reuse-values"))
+    assert upgraded["manifest"] == installed["manifest"]
+
+
+@helm_3_if_long
 def test_a_preview_shows_what_the_upgrade_does(server, major):
     def upgrade(*flags):
         done = json.loads(helm("upgrade", "ferrolb", CHART, "--reuse-values", "-o=json", *flags))

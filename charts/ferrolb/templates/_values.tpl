@@ -10,9 +10,25 @@
 {{- end }}
 
 {{/*
+Takes (list map defaults), and removes each null that overrides a default. Helm does that itself,
+except with `--reuse-values`.
+*/}}
+{{- define "ferrolb.dropNulls" -}}
+{{- $map := first . }}
+{{- range $key, $default := last . }}
+{{- $value := index $map $key }}
+{{- if kindIs "invalid" $value }}
+{{- $_ := unset $map $key }}
+{{- else if and (kindIs "map" $default) (kindIs "map" $value) }}
+{{- include "ferrolb.dropNulls" (list $value $default) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
 Gives today's default to each missing value that an earlier chart lacked: `--reuse-values` puts that
-chart's defaults in place of values.yaml. Helm also removes a value that is set to null, so for
-these values null means the default.
+chart's defaults in place of values.yaml. A value that is set to null is missing too, so for these
+values null means the default.
 */}}
 {{- define "ferrolb.addDefaults" -}}
 {{- $added := .Files.Get "generated/added-values.yaml" | fromYaml }}
@@ -68,6 +84,7 @@ so each includes this first; doing it again changes nothing.
 {{- define "ferrolb.translate" -}}
 {{- if not (hasKey . "UnknownValues") }}
 {{- $_ := set . "Values" (deepCopy .Values) }}
+{{- include "ferrolb.dropNulls" (list .Values (.Files.Get "generated/defaults.yaml" | fromYaml)) }}
 {{- include "ferrolb.addDefaults" . }}
 {{- include "ferrolb.dropUnknown" . }}
 {{- end }}

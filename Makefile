@@ -245,9 +245,11 @@ $(SITE_VENV)/.set-up: requirements/site.txt
 	$(SITE_VENV)/bin/pip install --quiet --disable-pip-version-check --no-deps --require-hashes -r $<
 	@touch $@
 
-RESOLVE = build/uv/bin/uv pip compile --quiet --upgrade --universal --python-version 3.11 --generate-hashes --no-header
+# Tools move only on request: a new linter brings new complaints, which should not stop a release.
+UPGRADED = $(if $(ALL),--upgrade,$(addprefix --upgrade-package=,$(shell sed -n 's/==.*//p' requirements/run.txt)))
+RESOLVE = build/uv/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header $(UPGRADED)
 
-lock: build/uv/.set-up ### pin the newest version of each dependency in requirements/
+lock: build/uv/.set-up ### pin the newest libraries of the image in requirements/; with ALL=1 the tools too
 	$(RESOLVE) --extra dev --no-emit-package ferrolb pyproject.toml -o requirements/dev.txt
 	$(RESOLVE) --constraint requirements/dev.txt --no-emit-package ferrolb pyproject.toml -o requirements/run.txt
 	$(RESOLVE) --constraint requirements/dev.txt requirements/browser.in -o requirements/browser.txt

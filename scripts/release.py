@@ -1,6 +1,6 @@
 """Make a release: release.py VERSION PART...; `make release VERSION=1.2.3` runs it.
 
-Commits the newest dependencies and the new version, runs the parts that this tree has not passed,
+Commits the newest libraries and the new version, runs the parts that this tree has not passed,
 and tags only when all have. It refuses while any other long suite is failing. A second call
 resumes. It pushes nothing.
 """
@@ -114,9 +114,9 @@ def _commit_newest_pins() -> None:
     files = sorted(ROOT.glob("requirements/*.txt"))
     with _rollback_on_failure(files):
         if subprocess.run(["make", "lock"], cwd=ROOT, check=False).returncode:
-            raise ReleaseError("make lock failed, so the dependencies may be outdated")
+            raise ReleaseError("make lock failed, so the image's libraries may be outdated")
         if results.uncommitted_changes():
-            git("commit", "--message", "Pin the newest versions of all dependencies", "--", *files)
+            git("commit", "--message", "Pin the newest libraries of the image", "--", *files)
 
 
 def _commit_version(version: str) -> None:

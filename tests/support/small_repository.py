@@ -31,7 +31,7 @@ OWN_FILES = {
     "GNUmakefile": ENTRY,
     "charts/ferrolb/values.yaml": "new: true\n",
     "requirements/run.txt": "library==1\n",
-    "scripts/released_values/0.1.0.yaml": "{}\n",
+    "scripts/released_values/0.10.0.yaml": "{}\n",
     "tests/results.tsv": "",
 }
 

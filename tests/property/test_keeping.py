@@ -28,6 +28,10 @@ def draw_pools(random):
     return ranges, random.choice(RULES)
 
 
+def can_give_both(addresses, rules):
+    return len({":" in ip for ip in addresses}) == 2 and set(rules) <= {"reuse_after"}
+
+
 def may_keep(had, ranges, *, rules, count, policy, pin):
     """Return for each pool what the manual lets the Service keep in it."""
     parts = []
@@ -37,10 +41,17 @@ def may_keep(had, ranges, *, rules, count, policy, pin):
         legal = sorted((ip for ip in had if ip in addresses), key=lambda ip: ip != pin)
         four = [ip for ip in legal if "." in ip][:count]
         six = [ip for ip in legal if ":" in ip and policy is not SINGLE][:count]
-        can_add = len({":" in ip for ip in addresses}) == 2 and set(rules) <= {"reuse_after"}
-        if policy is not REQUIRE or (four and six) or can_add:
+        if policy is not REQUIRE or (four and six) or can_give_both(addresses, rules):
             parts.append({*four, *six})
     return parts or [set()]
+
+
+def has_lost_ipv4(had, part, ranges):
+    """Return whether an IPv4 address is in no pool any more, and the pool of `part` has none."""
+    pooled = {ip for addresses in ranges.values() for ip in addresses}
+    own = [ip for addresses in ranges.values() if part & set(addresses) for ip in addresses]
+    is_gone = any("." in ip and ip not in pooled for ip in had)
+    return is_gone and bool(own) and all(":" in ip for ip in own)
 
 
 @pytest.mark.parametrize("seed", range(examples(20)))
@@ -73,5 +84,12 @@ def test_an_edit_costs_only_what_it_rules_out(seed):
         has = w.wait_out_delay().ips()
         parts = may_keep(had, ranges, rules=rules, count=count, policy=policy, pin=pin)
         largest = [part for part in parts if len(part) == max(map(len, parts))]
-        assert any(part <= set(has) for part in largest), (had, has, ranges, rules, service)
+        dual = [set(ips) for ips in ranges.values() if can_give_both(ips, rules)]
+        has_moved = len({":" in ip for ip in has}) == 2 and any(set(has) <= ips for ips in dual)
+        # docs/allocation.md, "Services with several addresses"
+        follows_ipv4 = policy is PREFER and not pin and dual
+        assert any(
+            has_moved if follows_ipv4 and has_lost_ipv4(had, part, ranges) else part <= set(has)
+            for part in largest
+        ), (had, has, ranges, rules, service)
         had = has

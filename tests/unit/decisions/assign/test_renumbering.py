@@ -87,6 +87,13 @@ def test_only_the_loss_of_the_first_family_moves_it_to_a_pool_with_both(left, ot
     assert w.wait_out_delay().restart().ips() == ips
 
 
+def test_a_request_that_was_removed_does_not_bind_it_to_a_pool_without_its_first_family():
+    w = world(holding("svc", "10.0.0.5,fd0a::7", ip="10.0.0.5", **PREFER))
+    assert w.apply(holding("svc", **PREFER)).ips() == ["10.0.0.5", "fd0a::7"]
+    w.set_pools(make_pool("p", OLD), make_pool("q", "10.1.0.0/30", NEW))
+    assert w.wait_out_delay().ips() == ["10.1.0.0", "fd0b::1"]
+
+
 @pytest.mark.parametrize("is_running", [True, False])
 def test_services_and_rules_follow_a_public_prefix_beside_a_private_one(is_running):
     def pools(site):

@@ -8,13 +8,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.model.ranges import NO_RANGES
+from ferrolb.model.ranges import NO_RANGES, AddressRanges
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
 
     from ferrolb.model.address import IPAddress
-    from ferrolb.model.ranges import AddressRanges
 
 EVERY_EXIT: Final = "/"
 """Stands for all exits; no interface can have this name."""
@@ -47,6 +46,21 @@ class Extent:
     def excludes(self, ip: IPAddress) -> bool:
         """Return whether an address of the advertisement's pools has no exit left."""
         return self.limits(ip) and not self.exits_left(ip)
+
+    def at(self, exit_name: str) -> AddressRanges:
+        """Return the ranges that it is known to announce at an exit."""
+        return (self.by_exit or {}).get(exit_name, NO_RANGES)
+
+    def limited_at(self, exits: Iterable[str]) -> AddressRanges:
+        """Return the ranges that are kept from some of these exits."""
+        return AddressRanges.union(self.limited - own for own in set(map(self.at, exits)))
+
+    def joined(self, other: Extent, *, exits: Iterable[str]) -> Extent:
+        """Return this extent with what `other` announces at these exits."""
+        if self.by_exit is None:
+            return self
+        more = {name: self.at(name) | other.at(name) for name in exits if other.at(name)}
+        return Extent({**self.by_exit, **more}, self.limited)
 
 
 NO_EXTENT: Final = Extent({})

@@ -182,7 +182,7 @@ def _choose_version(
     else:
         return None, issues
     extent = objects.ranges.confine(version.extent, in_force=selected_by(version), written=written)
-    return replace(version, extent=extent), [*issues, *limit_issues(extent)]
+    return replace(version, extent=extent), [*issues, *limit_issues(extent.limited)]
 
 
 def _apply_annotations(

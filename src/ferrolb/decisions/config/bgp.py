@@ -119,6 +119,8 @@ def _confine(routes: RoutesInForce, peers: PeersInForce, objects: BgpObjects) ->
     written_routers = {peer.name: peer.exit_name for peer in peers.written}
     routers = {peer.name: peer.exit_name for peer in peers.peers.values()}
     routers |= {name: written_routers[name] for name in peers.stand_ins}
+    elsewhere = {ref.name for ref in peers.elsewhere}
+    own_routers = {name: router for name, router in routers.items() if name not in elsewhere}
 
     def selected_by(version: BgpAdvertisement | None, known: Mapping[str, str]) -> Selected:
         if version is None:
@@ -135,8 +137,9 @@ def _confine(routes: RoutesInForce, peers: PeersInForce, objects: BgpObjects) ->
             written=selected_by(routes.written.get(ref), written_routers),
         )
         advertisements[ref] = replace(version, extent=extent)
-        if nodes.select(version.node_selectors):
-            errors += errors_of(ref, limit_issues(extent))
+        if extent.limited and nodes.select(version.node_selectors):
+            limited = extent.limited_at(selected_by(version, own_routers).exits)
+            errors += errors_of(ref, limit_issues(limited))
     return replace(routes, advertisements=advertisements, errors=tuple(errors))
 
 

@@ -82,3 +82,9 @@ class AcceptedBgp:
         default_factory=lambda: MappingProxyType({})
     )
     """The pools that each advertisement served, where known; there it wins a new conflict."""
+
+    @property
+    def own_routers(self) -> set[str]:
+        """The exits with which this node has a session."""
+        here = self.peers.keys() - self.peers_elsewhere
+        return {self.peers[ref].exit_name for ref in here}

@@ -96,11 +96,11 @@ def _ranges_at(exit_name: str, *tables: Mapping[str, AddressRanges]) -> tuple[Ad
     return tuple(table.get(name, NO_RANGES) for table in tables for name in (exit_name, EVERY_EXIT))
 
 
-def limit_issues(extent: Extent) -> list[Issue]:
+def limit_issues(limited: AddressRanges) -> list[Issue]:
     """Return an issue if an advertisement is kept from announcing some of its pools' ranges."""
-    if not extent.limited:
+    if not limited:
         return []
-    ranges = quote_some(extent.limited.texts())
+    ranges = quote_some(limited.texts())
     message = f"it holds back {ranges}, since a last valid version adds no announcement"
     cause = "correct the invalid advertisement, pool or BGPPeer"
     return [Issue("spec", message, transient=True, cause=cause)]

@@ -7,10 +7,14 @@ A program may miss edits, so its own last valid version need not be the newest:
 - The controller may miss a valid edit too. Speakers that saw it report its generation, and the
   earlier version is dropped: it could bring back what that edit withdrew.
 - A gap between generations proves nothing by itself, since all edits in it may have been invalid.
+
+A speaker also cannot see whether other nodes' BGPPeers conflict, and may accept an edit that those
+nodes reject. So it learns from the saved versions what their routers still get.
 """
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KIND, PEER_KIND
@@ -81,6 +85,7 @@ class InForce:
             and self.revisions.get(uid, Revision()).generation < self._missed[uid]
         }
         self.accepted = self.accepted.updated(restored, replacing=versions, without=outdated)
+        self._complete_extents(saved)
         return self.accepted
 
     def commit(self, accepted: Accepted) -> None:
@@ -133,9 +138,30 @@ class InForce:
         return {
             ref: version
             for ref, version in saved.versions.items()
-            if "extent" in version
-            and self.revisions.get(uid_of(version)) == saved.revisions.get(uid_of(version))
+            if "extent" in version and self._has_saved_revision(version, saved)
         }
+
+    def _has_saved_revision(self, version: JsonObject, saved: Saved) -> bool:
+        return self.revisions.get(uid_of(version)) == saved.revisions.get(uid_of(version))
+
+    def _complete_extents(self, saved: Saved) -> None:
+        """Add the saved extents at other nodes' routers, if we judged their BGPPeers otherwise."""
+        bgp = self.accepted.bgp
+        disputed = {
+            ref: saved.versions[ref]
+            for ref in saved.versions.keys() & bgp.peers_elsewhere
+            if not self._has_saved_revision(saved.versions[ref], saved)
+        }
+        if not disputed:
+            return
+        theirs = restore(disputed | self._saved_advertisements(saved), self._objects).bgp
+        routers = {peer.exit_name for peer in theirs.peers.values()} - bgp.own_routers
+        advertisements = dict(bgp.advertisements)
+        for ref in advertisements.keys() & theirs.advertisements.keys():
+            own = advertisements[ref]
+            extent = own.extent.joined(theirs.advertisements[ref].extent, exits=routers)
+            advertisements[ref] = replace(own, extent=extent)
+        self.accepted = replace(self.accepted, bgp=replace(bgp, advertisements=advertisements))
 
     def _missed_versions(self, saved: Saved) -> dict[ObjectRef, JsonObject]:
         """Return the saved versions that are newer, and that this program could not judge."""

@@ -59,18 +59,41 @@ def earlier_versions(
     if not in_force:
         return []
     current = _meanings(as_written(invalid, objects, passwords), invalid)
-    restarted = _meanings(restore(saved.for_speakers(), invalid, passwords), invalid)
+    restored = restore(saved.for_speakers(), invalid, passwords)
+    restarted = _meanings(restored, invalid)
     return [
-        EarlierVersion(ref, in_force[ref], is_saved=restarted.get(ref) == meaning)
+        EarlierVersion(
+            ref,
+            in_force[ref],
+            is_saved=restarted.get(ref) == meaning and _is_limited_alike(ref, accepted, restored),
+        )
         for ref, meaning in _meanings(accepted, invalid).items()
-        if current.get(ref) != meaning
+        if current.get(ref) != meaning or "limitedRanges" in in_force[ref]
     ]
 
 
+def _is_limited_alike(ref: ObjectRef, own: Accepted, saved: Accepted) -> bool:
+    """Return whether both versions of an object hold back the same ranges on this node.
+
+    Other nodes' routers do not count: a speaker cannot see the conflicts of their BGPPeers.
+    """
+    if ref in own.layer2.l2:
+        return own.layer2.l2[ref].extent.limited == saved.layer2.l2[ref].extent.limited
+    if ref not in own.bgp.advertisements:
+        return True
+    ours = own.bgp.advertisements[ref].extent
+    theirs = saved.bgp.advertisements[ref].extent
+    limited = ours.limited | theirs.limited
+    routers = own.bgp.own_routers.intersection(ours.by_exit or ())
+    if theirs.by_exit is None:
+        return not ours.limited_at(routers)
+    return all(ours.at(name) & limited == theirs.at(name) & limited for name in routers)
+
+
 def _meanings(accepted: Accepted, objects: Mapping[ObjectRef, Json]) -> dict[ObjectRef, object]:
-    """Return a value for each version that is equal if it gives the same sessions and routes."""
+    """Return a value for each version that is equal if it asks for the same sessions and routes."""
     peers = accepted.bgp.peers
-    derived = dict.fromkeys(("servedPools", "unroutedRanges", "extent"))
+    derived = dict.fromkeys(("servedPools", "unroutedRanges", "extent", "limitedRanges"))
     return {
         ref: (version | derived, peers[ref].password if ref in peers else "")
         for ref, version in accepted.written(objects).items()

@@ -3,6 +3,7 @@
 from ipaddress import ip_address
 
 import pytest
+from tests.support.announcing import match
 from tests.support.last_valid import Cluster, made
 
 BAD = {"nodeSelectors": [{"matchExpressions": [{"key": "rack", "operator": "typo"}]}]}
@@ -80,3 +81,51 @@ def test_a_range_without_routes_gets_none_when_services_keep_it_from_a_deleted_p
     cluster.restart()
     (advertisement,) = cluster.speakers[0].bgp.advertisements_of("b")
     assert advertisement.length_for(ip_address(SECOND)) is None
+
+
+def rack_peer(address="10.9.0.2", racks="2", **spec):
+    selectors = [match(rack=rack) for rack in racks]
+    spec |= {"peerAddress": address, "nodeSelectors": selectors}
+    return made("BGPPeer", "rack", myASN=1, peerASN=1, **spec)
+
+
+def with_unreadable_advertisement(**spec):
+    cluster = Cluster(PEER, rack_peer(), pool("a", FIRST), made("BGPAdvertisement", "ad", **spec))
+    cluster.apply(made("BGPAdvertisement", "ad", ipAddressPoolSelectors=BAD["nodeSelectors"]))
+    return cluster
+
+
+def holding_back(cluster):
+    return {one.node for one in cluster.speakers if "holds back" in one.errors[-1].text}
+
+
+def test_a_conflict_of_peers_on_another_node_raises_no_alarm_here():
+    cluster = with_unreadable_advertisement(peers=["rack"])
+    cluster.apply(rack_peer("10.9.0.1"))
+    assert not cluster.unsaved()
+    assert not holding_back(cluster)
+
+
+def test_a_conflict_of_peers_on_another_node_costs_no_route_once_it_is_corrected():
+    cluster = with_unreadable_advertisement()
+    expected = with_unreadable_advertisement()
+    cluster.apply(rack_peer("10.9.0.1"))
+    for each in (cluster, expected):
+        each.apply(rack_peer(racks="12"))
+    assert cluster.seen(FIRST) == expected.seen(FIRST)
+    assert len(cluster.seen(FIRST) - cluster.seen()) == 4
+
+
+def test_a_new_router_gets_nothing_and_only_its_nodes_say_so():
+    cluster = with_unreadable_advertisement()
+    cluster.apply(rack_peer("10.9.0.3"))
+    assert holding_back(cluster) == {"n2"}
+    cluster.apply(rack_peer("10.9.0.3", racks="12"))
+    assert {fact[2][0] for fact in cluster.seen(FIRST) - cluster.seen()} == {"10.9.0.1"}
+    assert not cluster.unsaved()
+
+
+def test_a_route_that_a_restart_would_end_is_reported_as_not_saved():
+    cluster = with_unreadable_advertisement()
+    cluster.apply(rack_peer("10.9.0.3", passwordSecret={"name": "misspelt"}))
+    assert "ad" in cluster.unsaved()

@@ -21,6 +21,7 @@ from tests.programs.objects import (
     BGP,
     CORDON,
     IP,
+    KEEPING,
     LAYER2,
     LOCAL,
     MAINTENANCE,
@@ -215,6 +216,16 @@ async def test_halves_meet_as_soon_as_one_hears_the_other_announce():
         cluster["n1"].awaits_arp = True
         cluster.change(link("n1", "eth0", has_carrier=True))
         assert (await cluster.after(2 * AT_ONCE_S)).owners == ["n1"]
+
+
+@in_virtual_time
+async def test_a_node_without_its_link_keeps_the_rules_that_pass_packets_on():
+    """The first packets arrive before its speaker hears that the link is back."""
+    async with running(SPEAKERS, KEEPING) as cluster:
+        cluster.unplug("n2")
+        cluster.change(link("n2", "eth0", has_carrier=False))
+        await asyncio.sleep(30)
+        assert str(cluster["n2"].rules["connections"].first[ip_address(IP)].ip) == "10.0.9.1"
 
 
 @pytest.mark.parametrize("is_whole", [True, False])

@@ -24,7 +24,9 @@ from ferrolb.decisions.connections.passing import (
     Passing,
     filtered,
     passing_for,
+    reaches_any,
     unreachable,
+    with_lost,
 )
 from ferrolb.decisions.connections.peers import Peers
 
@@ -44,6 +46,8 @@ __all__ = [
     "offer_word",
     "own_interfaces",
     "passing_for",
+    "reaches_any",
     "unreachable",
+    "with_lost",
     "with_offer",
 ]

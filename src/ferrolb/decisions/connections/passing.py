@@ -126,6 +126,30 @@ def unreachable(
     )
 
 
+def reaches_any(
+    interfaces: Sequence[ForwardingInterface], offers: Mapping[NodeName, Offer]
+) -> bool:
+    """Return whether some other node shares a subnet with this one."""
+    return any(_hops(tuple(interfaces), offer.interfaces) for offer in offers.values())
+
+
+def with_lost(
+    working: Sequence[ForwardingInterface],
+    before: Iterable[ForwardingInterface],
+    offers: Mapping[NodeName, Offer],
+) -> tuple[ForwardingInterface, ...]:
+    """Return the interfaces to offer and to forward through; `before` is the previous result.
+
+    While no working interface leads to another node, those that have failed stay. Packets arrive
+    as soon as the link returns, before the speaker can react. Without its offer, the other nodes
+    would reset this node's connections, and without its rules, this node would reset theirs.
+    """
+    if reaches_any(working, offers):
+        return tuple(working)
+    indexes = {interface.index for interface in working}
+    return (*(interface for interface in before if interface.index not in indexes), *working)
+
+
 def filtered(
     interfaces: Sequence[ForwardingInterface],
     offers: Mapping[NodeName, Offer],

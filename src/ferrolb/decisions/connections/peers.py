@@ -29,6 +29,9 @@ Its connections survive a shorter interruption: the forwarded packets are merely
 retransmit them and get no TCP reset.
 """
 
+WITNESSES: Final = 2
+"""So many working nodes are probed with the absent ones, to show that this one is connected."""
+
 
 @dataclass(slots=True)
 class _Absence:
@@ -62,6 +65,11 @@ class Peers:
         """
         return list(self._absences)
 
+    @property
+    def witnesses(self) -> list[NodeName]:
+        """Nodes that should answer a probe. The gossip suspects silent nodes only one by one."""
+        return [name for name in self.offers if name not in self._absences][:WITNESSES]
+
     def on_members(self, by_node: Mapping[NodeName, bytes], *, now: float) -> None:
         """Update which nodes accept forwarded packets, from the other speakers' gossip metadata."""
         current = {
@@ -80,16 +88,23 @@ class Peers:
         self._is_cut_off = not by_node and len(self._absences) > 1
 
     def on_probe(
-        self, name: NodeName, *, is_answered: bool, now: float, is_cordoned: bool = False
+        self,
+        name: NodeName,
+        *,
+        is_answered: bool,
+        now: float,
+        is_cordoned: bool = False,
+        is_cut_off: bool = False,
     ) -> None:
         """Record whether a node answered a probe; stop forwarding to one that stays silent.
 
         A cordoned node is not awaited. It is probably rebooting, and the packets that it swallows
         include those of all carriers after it. A node that is cut off forgets nobody, or it would
-        reset the others' connections when it returns.
+        reset the others' connections when it returns. `is_cut_off` says that it has no link, or
+        that its `witnesses` were silent too.
         """
         if (absence := self._absences.get(name)) is not None:
-            if is_answered or self._is_cut_off:
+            if is_answered or is_cut_off or self._is_cut_off:
                 absence.answered_at = now
             elif is_cordoned or now - absence.answered_at >= SILENCE_S:
                 self._forget(name)

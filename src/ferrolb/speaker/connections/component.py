@@ -25,7 +25,9 @@ from ferrolb.decisions.connections import (
     offer_word,
     own_interfaces,
     passing_for,
+    reaches_any,
     unreachable,
+    with_lost,
 )
 from ferrolb.model import ServiceKey
 from ferrolb.platform.kube import announced_service_from
@@ -105,7 +107,7 @@ class Connections:
         )
         self._fault = NO_GOSSIP if members is None else ""  # lasts until the speaker ends
         self._buckets = 0
-        self._offered_interfaces: tuple[ForwardingInterface, ...] = ()
+        self._offered: tuple[ForwardingInterface, ...] = ()
         self._facts = ConnectionFacts()
         self._logged: set[tuple[str, str]] = set()
         self.condition: Condition = self._carried.condition()
@@ -181,11 +183,9 @@ class Connections:
             if self._kernel.written is not None:
                 await self._kernel.apply((Passing(), self._kernel.written[1]))
             return
-        # What a node offers without any link is the first thing that the others hear when the link
-        # returns. An offer without interfaces would let them reset its connections.
-        self._offered_interfaces = interfaces or self._offered_interfaces
-        buckets = buckets_of(self._carried.addresses)
-        offer = Offer(buckets=buckets, interfaces=self._offered_interfaces)
+        existing = (each for each in self._offered if each.index in self._interfaces.by_index)
+        interfaces = self._offered = with_lost(interfaces, existing, self._peers.offers)
+        offer = Offer(buckets=buckets_of(self._carried.addresses), interfaces=interfaces)
         passing = passing_for(
             self._shared.node,
             self._every_address(),
@@ -292,10 +292,28 @@ class Connections:
     async def _probe_absent(self) -> None:
         while await self._has_absent.wait():
             while absent := self._peers.absent:
-                await asyncio.gather(*map(self._probe, absent))
+                await self._probe(absent)
             self._has_absent.clear()
 
-    async def _probe(self, name: NodeName) -> None:
+    async def _probe(self, absent: list[NodeName]) -> None:
+        """Find out which nodes without a speaker are alive, and whether this one is connected."""
+        witnesses = self._peers.witnesses
+        answers = await asyncio.gather(*map(self._is_alive, (*absent, *witnesses)))
+        has_link = reaches_any(self._forwarding_interfaces(), self._peers.offers)
+        is_cut_off = not any(answers) and (bool(witnesses) or not has_link)
+        for name, is_answered in zip(absent, answers, strict=False):
+            node = self._shared.watches.nodes.get(("", name))
+            self._peers.on_probe(
+                name,
+                is_answered=is_answered,
+                is_cordoned=node is None or node.is_cordoned,  # a drained Node may be deleted first
+                is_cut_off=is_cut_off,
+                now=self._shared.now(),
+            )
+        if not all(answers):
+            self.touch()
+
+    async def _is_alive(self, name: NodeName) -> bool:
         """Check whether a node is alive, by ICMP echo or else by connecting to its gossip port.
 
         Neither alone is enough: a firewall may drop ICMP, and a hung speaker's TCP backlog fills.
@@ -308,16 +326,7 @@ class Connections:
             is_answered = address is not None and (
                 bool(echoes.take_replies()) or await is_listening(*address) is not None
             )
-            is_answered |= bool(echoes.take_replies())  # a busy node answers late
-        node = self._shared.watches.nodes.get(("", name))
-        self._peers.on_probe(
-            name,
-            is_answered=is_answered,
-            is_cordoned=node is None or node.is_cordoned,  # a drained Node may be deleted first
-            now=self._shared.now(),
-        )
-        if not is_answered:
-            self.touch()
+            return is_answered or bool(echoes.take_replies())  # a busy node answers late
 
     def _every_address(self) -> list[IPAddress]:
         return [ip for ips in self._addresses.values() for ip in ips]

@@ -20,6 +20,7 @@ from ferrolb.decisions.connections import (
     own_interfaces,
     passing_for,
     unreachable,
+    with_lost,
     with_offer,
 )
 from ferrolb.decisions.election import MARK, Report, read_report, shortened, with_report
@@ -153,6 +154,42 @@ def test_ten_seconds_of_silence_end_an_offer_until_its_speaker_returns():
     assert not peers.offers
     peers.on_members({"n2": mark(2, IP)}, now=22)
     assert "n2" in peers.offers
+
+
+@pytest.mark.parametrize(
+    ("lost", "heard", "lasts_s"), [([2, 3], [], 180), ([2], [], 10), ([2, 3], [4], 10)]
+)
+def test_only_a_node_that_loses_several_and_hears_none_awaits_silent_nodes(lost, heard, lasts_s):
+    peers = Peers(limit_s=3600)
+    peers.on_members({f"n{n}": mark(n, IP) for n in lost + heard}, now=0)
+    for second in range(lasts_s + 1):
+        assert len(peers.offers) == len(lost + heard)
+        peers.on_members({f"n{n}": mark(n, IP) for n in heard}, now=second)
+        for name in peers.absent:
+            peers.on_probe(name, is_answered=False, now=second)
+    assert list(peers.offers) == [f"n{n}" for n in heard]
+
+
+def test_a_node_that_was_cut_off_gives_the_others_ten_seconds_after_its_return():
+    peers = Peers(limit_s=3600)
+    peers.on_members({"n2": mark(2, IP), "n3": mark(3, IP)}, now=0)
+    peers.on_members({}, now=1)
+    peers.on_probe("n3", is_answered=False, is_cordoned=True, now=60)
+    peers.on_members({"n2": mark(2, IP)}, now=60)
+    peers.on_probe("n3", is_answered=False, now=69)
+    assert peers.absent == ["n3"]
+    peers.on_probe("n3", is_answered=False, now=70)
+    assert list(peers.offers) == ["n2"]
+
+
+def test_a_failed_interface_stays_only_while_no_other_leads_to_a_node():
+    main, other = port(1, index=2), port(1, "192.0.2.101/24", index=3)
+    on_both = Offer(buckets=0, interfaces=(port(3), port(3, "192.0.2.103/24")))
+    assert with_lost([], [main], {"n2": offer(2)}) == (main,)
+    assert with_lost([other], [main, other], {"n2": offer(2)}) == (main, other)
+    assert with_lost([other], [main, other], {"n3": on_both}) == (other,)
+    renumbered = port(1, "10.9.0.1/24", index=2)
+    assert with_lost([renumbered], [main], {"n2": offer(2)}) == (renumbered,)
 
 
 def withdrawn(at):

@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+from tests.fakes.memory_sockets import Echoes
 from tests.programs.cluster import AT_ONCE_S, REPORT_S, SPEAKERS, in_virtual_time, running
 from tests.programs.objects import (
     BGP,
@@ -76,6 +77,29 @@ async def test_a_node_in_maintenance_advertises_as_soon_as_the_other_speaker_cra
         assert (await cluster.after(0)).next_hops == ["n2"]
         await cluster.kill("n2")
         assert (await cluster.after(AT_ONCE_S)).next_hops == ["n1"]
+
+
+@in_virtual_time
+async def test_a_node_in_maintenance_advertises_while_the_other_is_silent_for_its_failover_time():
+    async with running(SPEAKERS, BGP, MAINTENANCE) as cluster:
+        for silent_s, next_hops in (0.25, {"n2"}), (0.7, {"n2", "n1 n2"}):
+            cluster["n2"].is_cut = True
+            asyncio.get_running_loop().call_later(silent_s, cluster.plug, "n2")
+            assert await next_hops_during(cluster, 5) == next_hops
+            assert (await cluster.after(0)).next_hops == ["n2"]
+
+
+@in_virtual_time
+async def test_a_node_that_drops_ping_keeps_the_routes_that_are_left_to_it(monkeypatch):
+    monkeypatch.setattr(Echoes, "send", lambda *_: None)
+    async with running(SPEAKERS, BGP, MAINTENANCE) as cluster:
+        assert await next_hops_during(cluster, 3) == {"n2"}
+        cluster.change(annotated("Node n1", "maintenance", None))
+        await asyncio.sleep(REPORT_S)
+        connections = cluster["n1"].calls["connect 10.0.9.2:7946"]
+        connections.clear()
+        await asyncio.sleep(REPORT_S)
+        assert not connections
 
 
 @pytest.mark.parametrize("loses_it_too", [False, True])

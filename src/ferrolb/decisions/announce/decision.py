@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.announce.eligibility import interfaces_of
@@ -81,6 +81,8 @@ class Withhold:
     """
     occupied: tuple[Occupied, ...] = ()
     """Addresses of the Service that other hosts use."""
+    deputies: frozenset[NodeName] = field(default=frozenset(), compare=False, repr=False)
+    """With BGP, nodes that announce the routes which this one leaves to others."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

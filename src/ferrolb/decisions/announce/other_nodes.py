@@ -8,7 +8,7 @@ speaker would have to watch one object for each Service and node.
 from __future__ import annotations
 
 import zlib
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
@@ -17,7 +17,7 @@ from ferrolb.decisions.announce.reasons import Hindrance
 from ferrolb.decisions.election import Rules
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
 
     from ferrolb.decisions.announce.view import View
     from ferrolb.decisions.config import BgpConfig
@@ -100,6 +100,8 @@ class OtherNodes:
     view: View
     bgp: BgpConfig
     sessions: Sessions
+    deputies: set[NodeName] = field(default_factory=set, compare=False)
+    """Collects the node that each answer "another node will serve" has relied on."""
 
     def has_ready_endpoint(self, outlet: Outlet) -> bool:
         """Return whether another node with a ready endpoint announces to `outlet`'s router.
@@ -109,20 +111,21 @@ class OtherNodes:
         if outlet.peer.address is None:
             return False  # the same interface of another node may lead to another router
         ready = self.endpoints.ready
-        return any(name in ready and name in self.sessions for name in self._staying_nodes(outlet))
+        staying = self._staying_nodes(outlet)
+        return self._rely_on(name for name in staying if name in ready and name in self.sessions)
 
     def can_take_over(self, outlet: Outlet) -> bool:
         """Return whether another node will keep announcing the Service to `outlet`'s router."""
         leaving = self.endpoints.terminating if self.service.is_local else ()
-        return any(name not in leaving for name in self._staying_nodes(outlet))
+        return self._rely_on(name for name in self._staying_nodes(outlet) if name not in leaving)
 
     def serves_better(self, outlet: Outlet) -> bool:
         """Return whether this node may not serve now, and another has a route to that router."""
         if self.node in self._arriving_nodes:
-            return any(self._serving_nodes(outlet, below=Hindrance.NOT_SERVING))
+            return self._rely_on(self._serving_nodes(outlet, below=Hindrance.NOT_SERVING))
         own = self._fault_of(self.node, outlet)
         if own is Hindrance.NOT_SERVING:
-            return any(self._serving_nodes(outlet, below=own))
+            return self._rely_on(self._serving_nodes(outlet, below=own))
         return bool(own) and self.can_take_over(outlet)
 
     def announces(self, version: int) -> bool:
@@ -143,6 +146,13 @@ class OtherNodes:
     @property
     def _peers(self) -> list[BgpPeer]:
         return [*self.bgp.peers, *self.bgp.other_peers]
+
+    def _rely_on(self, names: Iterable[NodeName]) -> bool:
+        """Note the first of these nodes as a deputy; return whether there is one."""
+        first = next(iter(names), None)
+        if first is not None:
+            self.deputies.add(first)
+        return first is not None
 
     def _staying_nodes(self, outlet: Outlet) -> Iterator[NodeName]:
         """Yield the other nodes that announce to `outlet`'s router and will keep doing so.

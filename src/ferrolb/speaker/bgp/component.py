@@ -19,6 +19,7 @@ from ferrolb.platform.net import serve_status
 from ferrolb.platform.telemetry import follow_bfd, follow_bgp, get_logger
 from ferrolb.platform.timeouts import timeout
 from ferrolb.speaker.bgp.configuration import BgpConfiguration
+from ferrolb.speaker.bgp.deputies import Deputies
 from ferrolb.speaker.bgp.frr_backend import FrrBackend
 from ferrolb.speaker.bgp.native import NativeBgp
 from ferrolb.speaker.bgp.peer_events import PeerEvents
@@ -108,7 +109,8 @@ class Bgp:
         self.bfd: Final = self._native.bfd
         self._frr = FrrBackend(shared, monitor, changed=self._on_backend, reload=reload)
         self._backend = self._frr if options.is_frr_k8s else self._native
-        self._routes = RouteAnnouncer(shared, self._backend, self._reports)
+        self._deputies = self._make_deputies()
+        self._routes = RouteAnnouncer(shared, self._backend, self._reports, self._deputies)
         self._peer_events = PeerEvents(shared.watches.bgp_peers, shared.recorder)
         self.configuration = BgpConfiguration(
             options=options,
@@ -122,6 +124,13 @@ class Bgp:
         shared.watches.frr_configurations.subscribe(self._on_frr_configuration)
         follow_bgp(shared.registry, self.sessions)
         follow_bfd(shared.registry, self.bfd.samples)
+
+    def _make_deputies(self) -> Deputies | None:
+        members = self._speakers.members
+        if members is None or not members.is_fast:
+            return None
+        failover_s_of = self._speakers.failover.machine.failover_s_of
+        return Deputies(members, failover_s_of=failover_s_of, changed=self._update_links)
 
     def announced(self) -> Iterator[ServiceKey]:
         """Return the Services that this node announces to routers."""
@@ -154,7 +163,8 @@ class Bgp:
         awaited = self._restarts.awaited(now=self._shared.now())
         self._restart_timer.set(min(awaited.values(), default=None))
         restarting = frozenset(filter(self._will_return, awaited))
-        links = RouterLinks(self._restarts.sessions, restarting, self._speakers.doubted)
+        silent = frozenset() if self._deputies is None else self._deputies.silent
+        links = RouterLinks(self._restarts.sessions, restarting, self._speakers.doubted | silent)
         self._routes.set_links(links)
 
     def reconcile(self, key: ServiceKey, view: View | None) -> RequeueAfter | None:
@@ -184,6 +194,8 @@ class Bgp:
         async with asyncio.TaskGroup() as group:
             group.create_task(self._backend.run(), name="bgp")
             group.create_task(self._routes.run(), name="bgp routes")
+            if self._deputies is not None:
+                group.create_task(self._deputies.run(), name="bgp deputies")
             group.create_task(self._peer_events.run(), name="bgp peer events")
             group.create_task(serve_status(self._status), name="bgp status")
             await self._statuses.run(await self._shared.status_owner())

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce import Obstacle, RouteContest
     from ferrolb.model import BgpPeer, IPAddress, Route, ServiceKey
     from ferrolb.platform.kube import AnnouncedServiceObject
+    from ferrolb.speaker.bgp.deputies import Deputies
     from ferrolb.speaker.bgp.reports import RouteReports
     from ferrolb.speaker.shared import Shared
 
@@ -61,7 +62,14 @@ class RouteAnnouncer:
     Reconciling a Service does no I/O, and reports nothing new if its inputs are unchanged.
     """
 
-    def __init__(self, shared: Shared, backend: Backend, reports: RouteReports) -> None:
+    def __init__(
+        self,
+        shared: Shared,
+        backend: Backend,
+        reports: RouteReports,
+        deputies: Deputies | None = None,
+    ) -> None:
+        self._deputies = deputies
         self._shared = shared
         self._services = shared.watches.services
         self._backend = backend
@@ -136,15 +144,18 @@ class RouteAnnouncer:
 
         It returns early if BGP is not used and the Service has no routes to withdraw.
         """
+        was_following = key in self._following_links
         self._following_links.discard(key)
         if key in self._without_peer:
             self._without_peer.remove(key)
             self._warnings.look_at([key])
-        if not self._is_used and key not in self._wanted:
+        if not (self._is_used or was_following or key in self._wanted):
             return
         self._view = view
         previous = self._wanted.get(key)
         decision = self._decide(key, previous)
+        if self._deputies is not None:
+            self._deputies.leave(key, decision.deputies)
         if not isinstance(decision, Advertise):
             self._withdraw(key, decision.reason)
             if decision.reason is WithholdReason.NO_PEER and self._config.without_password:

@@ -31,7 +31,9 @@ IMAGE_TOOLS = $(if $(CONTAINER_TOOL),,can-build-image $(STAMP))
 QUICK := tests/e2e tests/programs tests/unit tests/conformance
 SIMULATIONS := tests/simulation tests/property
 LABS := tests/lab tests/interop tests/integration tests/deploy
-TOOLS := tests/tools tests/contract tests/image
+# Tests run in this order. The image is built first, or all workers would wait for it at the end.
+IMAGE_BUILD := tests/image/test_build.py
+TOOLS := $(IMAGE_BUILD) tests/tools tests/contract $(filter-out $(IMAGE_BUILD),$(sort $(wildcard tests/image/test_*.py)))
 # The environment in which scripts and tests use another version of Kubernetes than the pinned one.
 programs_of = $(HOME)/.cache/ferrolb/envtest-$(1)
 with_kubernetes = FERROLB_KUBERNETES=$(1) FERROLB_ENVTEST_DIR=$(call programs_of,$(1))
@@ -42,10 +44,10 @@ LONG := FERROLB_TEST_PROFILE=long FERROLB_TEST_PERCENT=$(PERCENT)
 NODES = can-run-nodes envtest-build manifests $(IMAGE)
 
 # The parts of test-all, each with what it needs (scripts/run_parts.py).
-# Those that need Kubernetes come last, and wait for what is left of its build.
+# Builds run beside the parts that do not need them. A later part waits for what is left of them.
 # The simulations have a virtual clock, so they can live on the CPU time that the labs leave.
-PARTS := manifests lab-programs:go +kubernetes-programs:go,nodes test +test-simulation +site test-lab:go,lab test-tools \
-  test-ui:browser test-kernel-short:guest envtest:go test-nodes:go,nodes test-kubeadm:go,nodes
+PARTS := manifests +test-programs:go,nodes test test-tools test-ui:browser test-kernel-short:guest \
+  +node-image:nodes +test-simulation +site test-lab:go,lab envtest:go test-nodes:go,nodes test-kubeadm:go,nodes
 # scripts/results.py says which tests a part's pass depends on. `check` reads them all.
 RELEASE_PARTS = check $(PARTS) test-upgrades:go,nodes test-newest:go,nodes test-seeds
 # conda-forge has the oldest version ready-made. To compile the pinned one would add a quarter of an hour.
@@ -119,7 +121,7 @@ test-lab: setup manifests ### our programs as processes, in labs and beside rout
 	@EXTRA_WORKERS=1 $(call run_tests,$(LABS))
 
 test-tools: setup ### the tests of dev server, lab, demo, image build, benchmarks and scripts
-	@$(call run_tests,$(TOOLS))
+	@EXTRA_WORKERS=1 $(call run_tests,$(TOOLS))
 
 test-ui: setup ### the web page in Chromium, which it installs; writes build/screenshots
 	scripts/setup.sh $(VENV) browser
@@ -159,6 +161,8 @@ lab-programs: setup
 	$(BIN)/python -m tests.peers.build
 	scripts/fetch_tool.sh helm3
 	scripts/fetch_tool.sh helm4
+
+node-image: $(IMAGE) ### build the image for the tests on real nodes, unless it is current
 
 envtest-build: ### build the real API server and what real nodes need, once (needs Go)
 	scripts/build_envtest.sh

@@ -9,6 +9,6 @@ if [ $# -gt 0 ]; then
   exec .venv/bin/pytest "$@"
 fi
 
-tests=(tests/envtest tests/roles tests/integration/test_manifest.py tests/e2e)
+tests=(tests/roles tests/envtest tests/integration/test_manifest.py tests/e2e) # the longest files first
 tests+=(tests/contract/test_{custom_resources,leases,service_status,writes}.py) # what the programs rely on most
 exec scripts/test.sh "${tests[@]}"

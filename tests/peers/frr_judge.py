@@ -14,6 +14,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
+from tests.peers.go import go, go_build
+
 _OURS: Final = Path(__file__).parent / "frr_k8s"
 _MODULE: Final = "github.com/metallb/frr-k8s"
 
@@ -90,18 +92,13 @@ def _build(version: str, folder: Path) -> Path:
             shutil.copyfile(source, target)
     for path in folder.rglob("*_test.go"):
         path.unlink()
-    _go("build", "-trimpath", "-buildvcs=false", "-o", "judge", ".", cwd=folder)
+    go_build(folder, folder / "judge")
     return folder / "judge"
 
 
 def _published(version: str) -> Path:
     """Return the folder of a version's sources, which are fetched where they are not here."""
-    found = json.loads(_go("mod", "download", "-json", f"{_MODULE}@{version}", cwd=_OURS.parent))
+    found = json.loads(go("mod", "download", "-json", f"{_MODULE}@{version}", cwd=_OURS.parent))
     if found["Sum"] != VERSIONS[version]:
         raise ValueError(f"other sources than expected: {_MODULE} {version} {found['Sum']}")
     return Path(found["Dir"])
-
-
-def _go(*words: str, cwd: Path) -> str:
-    env = {**os.environ, "CGO_ENABLED": "0", "GOTOOLCHAIN": "local"}
-    return subprocess.run(["go", *words], cwd=cwd, env=env, stdout=-1, check=True, text=True).stdout

@@ -5,7 +5,6 @@ import json
 import os
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 import threading
@@ -14,9 +13,13 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
+from tests.peers.go import go_build
 from tests.support.netns import PrivateWorld, new_world
+
+if TYPE_CHECKING:
+    import subprocess
 
 _FOLDER: Final = Path(__file__).parent
 _SOURCES: Final = _FOLDER / "memberlist"
@@ -30,8 +33,7 @@ PORT: Final = 7946
 
 def build_memberlist() -> Path | None:
     """Return the Go program, built once for each state of its sources; None: there is no Go."""
-    go = shutil.which("go")
-    if go is None:
+    if shutil.which("go") is None:
         return None
     sources = b"".join((_SOURCES / name).read_bytes() for name in ("main.go", "go.mod", "go.sum"))
     cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "ferrolb"
@@ -40,9 +42,7 @@ def build_memberlist() -> Path | None:
         cache.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=cache) as scratch:
             built = Path(scratch) / "memberlist"
-            command = [go, "build", "-trimpath", "-buildvcs=false", "-o", str(built), "."]
-            env = {**os.environ, "CGO_ENABLED": "0"}  # as frr_judge: they share Go's build cache
-            subprocess.run(command, cwd=_SOURCES, env=env, check=True)
+            go_build(_SOURCES, built)
             built.replace(program)
     return program
 

@@ -189,7 +189,7 @@ class Session:
 class Echoes:
     """Every kernel answers."""
 
-    def __init__(self, _opened):
+    def __init__(self, _opened=None):
         self.sockets, self._replies = {}, []
 
     def send(self, ip):
@@ -203,7 +203,7 @@ class Echoes:
         pass
 
 
-async def is_closed(_ip, _port):
+async def is_closed(_ip, _port, **_):
     return False
 
 
@@ -230,6 +230,8 @@ def replace_sockets(monkeypatch):
         "node_health.find_proxy": no_proxy,
         "interfaces.component.default_gateways": dict,
         "members.component.addresses_of": lambda _: (),
+        "bgp.deputies.Echoes": Echoes,
+        "bgp.deputies.is_listening": is_closed,
         "bgp.router.BgpSession": Session,
         "bgp.component.serve_status": forever,
         "facts.sessions.foreign_sockets": no_sockets,

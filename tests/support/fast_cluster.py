@@ -87,11 +87,15 @@ def power_off(cluster, name, monkeypatch):
     driver = _end(cluster, name)
     dead_ip, send = driver.membership.address.ip, Echoes.send
 
-    async def is_listening(ip, _port):
+    async def is_listening(ip, _port, **_):
         return None if ip == dead_ip else False
 
     monkeypatch.setattr(Echoes, "send", lambda echoes, ip: ip == dead_ip or send(echoes, ip))
-    for module in ("platform.net.echo_driver", "speaker.members.node_checks"):
+    for module in (
+        "platform.net.echo_driver",
+        "speaker.members.node_checks",
+        "speaker.bgp.deputies",
+    ):
         monkeypatch.setattr(f"ferrolb.{module}.is_listening", is_listening)
     asyncio.get_running_loop().call_later(SUSPECT_S, _suspect, cluster, driver)
 

@@ -27,9 +27,6 @@ class Kernels:
         kernels = self
 
         class Pings(Echoes):
-            def __init__(self, opened=None):
-                super().__init__(opened)
-
             def send(self, ip):
                 if ip.packed[-1] not in kernels.silent:
                     super().send(ip)
@@ -48,6 +45,8 @@ class Kernels:
         for name, fake in {
             "platform.net.echo_driver.Echoes": Pings,
             "platform.net.echo_driver.is_listening": self._ask_node,
+            "speaker.bgp.deputies.Echoes": Pings,
+            "speaker.bgp.deputies.is_listening": self._ask_node,
             "speaker.members.node_checks.is_listening": self._ask_node,
             "speaker.members.needless_moves.is_listening": self._ask_node,
             "speaker.interfaces.component.InterfaceMonitor": _NumberedLinks,
@@ -72,8 +71,8 @@ class Kernels:
     async def _find_proxy(self, hosts):
         return hosts[0] if await self._has_proxy() else None
 
-    async def _ask_node(self, ip, _port):
-        return await asyncio.sleep(0.3) if ip.packed[-1] in self.silent else False
+    async def _ask_node(self, ip, _port, *, limit_s=0.3):
+        return await asyncio.sleep(limit_s) if ip.packed[-1] in self.silent else False
 
     async def _ask_pod(self, ip, port, *, limit_s=0.3):
         delay_s = self.pod_delay_s(ip, port)

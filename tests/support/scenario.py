@@ -101,6 +101,8 @@ class _Hosts:
         for name, fake in {
             "platform.net.echo_driver.Echoes": Pings,
             "platform.net.echo_driver.is_listening": self._is_listening,
+            "speaker.bgp.deputies.Echoes": Pings,
+            "speaker.bgp.deputies.is_listening": self._is_listening,
             "speaker.members.node_checks.is_listening": self._is_listening,
             "speaker.members.needless_moves.is_listening": self._is_listening,
             "speaker.interfaces.component.InterfaceMonitor": OneLink,
@@ -109,10 +111,10 @@ class _Hosts:
         }.items():
             monkeypatch.setattr(f"ferrolb.{name}", fake)
 
-    async def _is_listening(self, ip, port):
+    async def _is_listening(self, ip, port, *, limit_s=0.3):
         name = _node_of(ip.packed)
         if name in self.dead:
-            return await asyncio.sleep(0.3)  # the attempt times out
+            return await asyncio.sleep(limit_s)  # the attempt times out
         return port != KUBELET_PORT or name not in self.without_kubelet
 
 

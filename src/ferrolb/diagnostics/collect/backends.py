@@ -9,7 +9,7 @@ import msgspec
 
 from ferrolb.diagnostics.collect import resources
 from ferrolb.diagnostics.collect.source import Query
-from ferrolb.diagnostics.snapshot import Backends, read_backend, read_targets
+from ferrolb.diagnostics.snapshot import Backends, is_of_gateway, read_backend, read_targets
 from ferrolb.platform import kube
 
 if TYPE_CHECKING:
@@ -49,14 +49,15 @@ async def read_namespace_backends(
         selected = (pod for pod in pod_list.items if _is_selected(pod, selectors))
         pods = [read_backend(kube.decode_raw(pod).content) for pod in selected]
         policies = [kube.decode_raw(policy).content for policy in policy_list.items]
-        targets = {key: read_targets(kube.decode_raw(texts[key]).content) for key in selectors}
+        objects = {key: kube.decode_raw(texts[key]).content for key in selectors}
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         return NamespaceBackends({}, f"an object in {namespace} is malformed: {error}")
     by_service = {
         key: Backends(
-            targets=targets[key],
+            targets=read_targets(objects[key]),
             pods=[pod for pod in pods if pod.labels.items() >= selector],
             policies=policies,
+            is_gateway=is_of_gateway(objects[key]),
         )
         for key, selector in selectors.items()
     }

@@ -29,7 +29,7 @@ def about_backends(snapshot: Snapshot, service: Service) -> Iterator[Finding]:
         if not led:
             found = _target_port_finding(of_services.NO_TARGET_PORT, service, backends, port)
             yield found if len(backends.targets) == 1 else found.rated(Severity.WARNING)
-        elif all(pod.ports and to not in pod.ports for pod, to in led):
+        elif not backends.is_gateway and all(pod.ports and to not in pod.ports for pod, to in led):
             yield _target_port_finding(
                 of_services.TARGET_PORT_NOT_DECLARED, service, backends, port
             )
@@ -97,7 +97,7 @@ def _covers(rule: Json, pod: Backend, port: Port) -> bool:
             return False
         if isinstance(first, int):
             return first <= port.port <= (last if isinstance(last, int) else first)
-        return not first or first == pod.ports.get(port)
+        return not first or first in pod.ports.get(port, ())
 
     entries = array_at(rule, "ports")
     return not entries or any(matches(object_at(entry)) for entry in entries)

@@ -19,7 +19,7 @@ from ferrolb.diagnostics.explain.steps import (
     Step,
 )
 from ferrolb.diagnostics.report import Severity, command
-from ferrolb.model import Endpoints
+from ferrolb.model import Endpoints, Port
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -138,13 +138,14 @@ class Trace:
             return False
         if finding.entry is of_services.OUTSIDE_SOURCE_RANGES:
             return True
+        is_undeclared = finding.entry is of_services.TARGET_PORT_NOT_DECLARED
+        if is_undeclared and finding.values["port"] != Port("TCP", self._port):
+            return False
         if self.broken is not None:
             return self.broken in stages
         if self._client is None or self._symptom is Symptom.REFUSED or self._is_intermittent:
             return Stage.POD in stages
-        if finding.entry is of_services.TARGET_PORT_NOT_DECLARED:
-            return not self.probes.answering
-        return True
+        return not (is_undeclared and self.probes.answering)
 
     def _may_be_routed(self, finding: Finding) -> bool:
         """Return False if this machine is in the subnet of an interface that a finding names."""

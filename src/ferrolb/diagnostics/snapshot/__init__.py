@@ -5,7 +5,13 @@ Pure: `collect` reads a snapshot, and the commands' packages turn it into answer
 
 from __future__ import annotations
 
-from ferrolb.diagnostics.snapshot.backends import Backend, Backends, read_backend, read_targets
+from ferrolb.diagnostics.snapshot.backends import (
+    Backend,
+    Backends,
+    is_of_gateway,
+    read_backend,
+    read_targets,
+)
 from ferrolb.diagnostics.snapshot.cluster import Snapshot, Webhook
 from ferrolb.diagnostics.snapshot.decisions import Decisions
 from ferrolb.diagnostics.snapshot.installation import (
@@ -37,6 +43,7 @@ __all__ = [
     "changes_at_start",
     "find_installation",
     "is_ferrolb",
+    "is_of_gateway",
     "losses_at_start",
     "read_backend",
     "read_mark",

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from tests.fakes.memory_api import merge
 from tests.support.checking import ask
 from tests.support.routing import bgp_ad, peer_object
 from tests.support.saved import ask_saved
@@ -12,6 +13,8 @@ pytestmark = pytest.mark.rule("ASK-1")
 
 HTTP = {"name": "http", "containerPort": 8080}
 PODS_ONLY = {"from": [{"podSelector": {}}]}
+OF_GATEWAY = {"metadata": {"ownerReferences": [{"kind": "GatewayClass", "name": "envoy"}]}}
+LABELLED_BY_GATEWAY = {"metadata": {"labels": {"gateway.networking.k8s.io/gateway-name": "web"}}}
 TO_ROUTER = {"name": "eth1", "subnets": ["10.99.0.0/24"], "forwards": False}
 
 
@@ -50,6 +53,13 @@ def findings(tmp_path):
         ([web("http"), backend(name="older")], {}),
         ([web(9090), backend(name="silent")], {}),
         ([web("www"), backend(HTTP, app="other")], {}),
+        ([web("http"), backend(HTTP, {**HTTP, "name": "metrics"})], {}),
+        ([merge(web(8080, 8443), OF_GATEWAY)], {}),
+        ([merge(web(8080, 8443), LABELLED_BY_GATEWAY)], {}),
+        (
+            [web(8080, 8443), backend(HTTP, {"containerPort": 9090})],
+            {"targetPortNotDeclared": "ok"},
+        ),
         ([web("www")], {"noTargetPort": "error"}),
         ([web("http"), backend({**HTTP, "protocol": "UDP"})], {"noTargetPort": "error"}),
         ([web("http", "www")], {"noTargetPort": "warning"}),

@@ -13,7 +13,7 @@ from ferrolb.decisions.assign import events
 from ferrolb.decisions.assign.address_request import explain_address_request
 from ferrolb.decisions.assign.allocation import RequestAllocator
 from ferrolb.decisions.assign.filling import Filler
-from ferrolb.decisions.assign.remarks import remarks_on
+from ferrolb.decisions.assign.remarks import misused_mark, remarks_on
 from ferrolb.decisions.assign.request import addresses_in, request_of
 from ferrolb.decisions.assign.situation import NOTHING_SPECIAL
 from ferrolb.decisions.assign.validation import Illegal, Legal, Validator
@@ -488,6 +488,9 @@ class Pass:
             self._new_events.append(events.duplicate_address(duplicates))
         if ips and not is_untouched:
             self._note_assigned(ips)
+        pool = held.pool if held is not None else None
+        if self._situation.namespace and (note := misused_mark(self._request, self._pools, pool)):
+            self._new_events.append(note)
         remarks = remarks_on(self._request, self._allocator, self._pools, self._situation)
         return Decision(
             verdict=Verdict(
@@ -496,7 +499,7 @@ class Pass:
                 explanation=self._explanation or text,
                 cause=self._cause,
                 addresses=ips,
-                pool=held.pool if held is not None else None,
+                pool=pool,
                 pools=pools,
                 shortfall=self._shortfall,
                 loss=self._why_lost(ips),

@@ -227,6 +227,15 @@ def annotations_ignored(sentences: Iterable[str]) -> EventNote:
     return _warning_event("AnnotationIgnored", "; ".join(sentences))
 
 
+def mark_is_no_request(name: str, pool: str) -> EventNote:
+    """Return the warning that a new Service names a pool in `ip-allocated-from-pool`."""
+    text = (
+        f"the annotation {name} requests nothing, and only reports an address's pool: "
+        f"to choose a pool, write {Annotation.ADDRESS_POOL.stable}: {pool}"
+    )
+    return annotations_ignored([text])
+
+
 def stale_pool_annotation(value: str, pool: PoolName) -> EventNote:
     """Return the warning that the legacy `ip-allocated-from-pool` annotation is outdated."""
     name = Annotation.IP_ALLOCATED_FROM_POOL.legacy

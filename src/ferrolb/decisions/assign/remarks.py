@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ferrolb.decisions.assign import events
 from ferrolb.decisions.assign.ignored import ignored_annotations
 from ferrolb.decisions.ipam import UseKind
-from ferrolb.model import Annotation
+from ferrolb.model import Annotation, PoolName
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -16,6 +16,23 @@ if TYPE_CHECKING:
     from ferrolb.decisions.assign.situation import Situation
     from ferrolb.decisions.ipam import Allocator
     from ferrolb.model import EventNote, PoolSet
+
+
+def misused_mark(request: Request, pools: PoolSet, given: PoolName | None) -> EventNote | None:
+    """Return a warning if a new Service names a pool only in `ip-allocated-from-pool`, in vain.
+
+    It is sent once, because the write of this pass replaces or removes the annotation.
+    """
+    service, requested = request.service, request.requested
+    marked = service.allocated_from or service.legacy_pool_mark
+    if not marked or marked == given or request.status or not service.is_load_balancer:
+        return None
+    if requested.pool or requested.ips or requested.reserved or requested.error:
+        return None
+    if pools.pools and not pools.exists(PoolName(marked)):
+        return None  # a backup of another cluster
+    mark = Annotation.IP_ALLOCATED_FROM_POOL
+    return events.mark_is_no_request(mark.stable if service.allocated_from else mark.legacy, marked)
 
 
 def remarks_on(

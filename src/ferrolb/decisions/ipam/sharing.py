@@ -19,7 +19,10 @@ def why_apart(claim: Claim, other: ServiceKey, others_terms: Terms) -> str:
     terms = claim.terms
     has_same_key = terms.sharing and terms.sharing == others_terms.sharing
     if other.namespace != claim.key.namespace and not has_same_key:
-        return f"{other}, of another namespace, has this address; request another address"
+        return (
+            f"{other}, of another namespace, has this address; request another address, or agree "
+            f"with its owner on one value of {terms.sharing_annotation} to share it"
+        )
     name = (terms if terms.sharing or not others_terms.sharing else others_terms).sharing_annotation
     own, others = quote_short(terms.sharing), quote_short(others_terms.sharing)
     remedy = f"request another address, or set {name} to the same value on both to share it"

@@ -121,6 +121,15 @@ def test_a_smaller_pool_lists_the_services_that_lose_their_address(saved):
     ]
 
 
+def test_a_request_behind_its_rival_in_one_file_may_be_in_time(saved):
+    request = service("asks", loadBalancerIP="192.0.2.12")
+    text = saved.plan(service("any"), request, "-owide")[1]
+    assert "default/any may take its address just before it: apply default/asks first" in text
+    assert "whether the request of default/asks arrives in time" in text
+    assert saved.plan(request, service("any"))[0] == 0
+    assert "in time" not in saved.plan(service("asks", loadBalancerIP="192.0.2.10"), "-owide")[1]
+
+
 @pytest.mark.parametrize("output", ["text", "wide", "json", "yaml"])
 def test_the_exit_status_does_not_depend_on_the_format(saved, output):
     for status, *words in [

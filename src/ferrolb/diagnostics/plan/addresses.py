@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.assign import Urgency
+from ferrolb.decisions.assign import Urgency, address_request_of
 from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
@@ -96,7 +96,7 @@ class Assignments:
         old = self.services.pop(key, None)
         if service is not None:
             ingress = old.ingress if old and service.is_load_balancer else ()
-            service = _with_status(service, ingress, old.allocated_from if old else None)
+            service = _with_status(service, ingress, (old or service).allocated_from)
             if old is None:
                 service = replace(service, created=self._before.snapshot.now)
             self.services[key] = service
@@ -110,6 +110,21 @@ class Assignments:
         while (deadline := self._queue.next_deadline()) is not None:
             self._now = max(self._now, deadline)
             self._work(self._engine, ())
+
+    def rival_of(self, key: ServiceKey) -> ServiceKey | None:
+        """Return the applied Service that has got by chance what this applied one requests.
+
+        The simulated controller reacts to each object at once. If the real one is a little slower
+        than kubectl, it sees the request in time, and serves that first.
+        """
+        if key not in self.applied:
+            return None
+        for ip in address_request_of(self.services[key], self._pools).ips:
+            had = {holder.key for holder in self._before.holders_of([ip])}
+            for holder in sorted(self._engine.holders(ip) & self.applied - had):
+                if ip not in address_request_of(self.services[holder], self._pools).ips:
+                    return holder
+        return None
 
     @cached_property
     def _unstarted_engine(self) -> Engine:

@@ -55,6 +55,10 @@ class Assigner:
             outcome, verdict=replace(outcome.verdict, reason=Reason.NO_FREE_ADDRESS, pools=pools)
         )
 
+    def decide_anew(self, service: Service) -> Outcome:
+        """Return what a new Service like this one would get; the Service keeps its addresses."""
+        return self.decide(replace(service, key=service.key._replace(name=""), ingress=()))
+
     @cached_property
     def counters(self) -> dict[PoolName, dict[int, tuple[int, int]]]:
         """Assigned and available addresses by pool and IP version, as far as they are known."""

@@ -19,6 +19,7 @@ class Repair(Enum):
 
     PASTED = "the lines below `Do:`, unchanged"
     AT_A_COST = "the commands that `Do:` has as comments"
+    CHOOSING = "the commands, which are comments while other tenants have BGPPeers too"
     BY_HAND = "undoing it"
 
 
@@ -367,19 +368,21 @@ FAULTS: Final = (
         "the pool is full",
         "noFreeAddress",
         {"pool": spec(addresses=["$ip/32"]), "holder": {}, "spare": {}, "spare-ad": {}},
-        repair=PASTED,
+        repair=AT_A_COST,
     ),
     address(
         "avoidBuggyIPs leaves no address",
         "noFreeAddress",
         {"pool": spec(addresses=["10.90.$number.0/32"], avoidBuggyIPs=True)},
     ),
-    address("autoAssign is off", "notAutoAssign", {"pool": spec(autoAssign=False)}, repair=PASTED),
+    address(
+        "autoAssign is off", "notAutoAssign", {"pool": spec(autoAssign=False)}, repair=AT_A_COST
+    ),
     address(
         "the pool wants a label",
         "pinnedElsewhere",
         {"pool": spec(serviceAllocation={"serviceSelectors": GOLD})},
-        repair=PASTED,
+        repair=AT_A_COST,
     ),
     address(
         "the pool is for another namespace",
@@ -413,7 +416,7 @@ FAULTS: Final = (
         "poolNotFound",
         {"service": meta(annotations={POOL: "taem-$number"})},
         given=(ON_REQUEST,),
-        repair=PASTED,
+        repair=AT_A_COST,
     ),
     address(
         "the requested address is in no pool",
@@ -580,7 +583,7 @@ FAULTS: Final = (
         "noAdvertisement",
         {"bgp-ad": None},
         given=BGP,
-        repair=PASTED,
+        repair=Repair.CHOOSING,
     ),
     advertisement(
         "the BGPAdvertisement selects no node",
@@ -594,7 +597,7 @@ FAULTS: Final = (
         "noPeer",
         {"bgp-ad": spec(peers=["taem-$number"])},
         given=BGP,
-        repair=PASTED,
+        repair=Repair.CHOOSING,
     ),
     advertisement(
         "the BGPAdvertisement names an unknown community",

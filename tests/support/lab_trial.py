@@ -139,13 +139,14 @@ class Trial:
             return
         if fault.repair is Repair.AT_A_COST:
             assert all(line.startswith("#") for line in do), do
+        if fault.repair is not Repair.PASTED:
             do = [re.sub("^# (?=kubectl |printf )", "", line) for line in do]
         assert not all(line.startswith("#") for line in do), do
         assert {*re.findall(r"team-\d+", str(do))} <= {tenant.name}, do
         before, addresses = tenant.service()["spec"], tenant.addresses()
         with _COMMANDS:
             paste_lines(tenant.cluster, "\n".join(do))
-        if fault.repair is Repair.PASTED:
+        if fault.repair is not Repair.AT_A_COST:
             after = tenant.service()["spec"]
             assert all(after.get(key) == before.get(key) for key in _PROMISED), do
             assert {*tenant.addresses()} >= {*addresses}, do

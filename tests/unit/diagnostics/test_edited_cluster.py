@@ -163,9 +163,14 @@ def sharers(annotations, web_policy="Cluster"):
 
 @pytest.mark.parametrize("asked", [{}, {"metallb.io/loadBalancerIPs": IP}])
 def test_explain_offers_the_opt_in_and_the_event_does_not(asked):
-    site = Settled(*sharers(asked))
+    site = Settled(*sharers(asked), has_gossip=True)
     assert site.explain("mail").count(f"{OPT_IN}=true") == 2
     assert OPT_IN not in site.events
+
+
+def test_without_gossip_the_way_to_share_is_the_policy_cluster():
+    said = Settled(*sharers({})).explain("mail")
+    assert (OPT_IN in said, '"externalTrafficPolicy":"Cluster"' in said) == (False, True)
 
 
 @pytest.mark.parametrize(("web_policy", "elected"), [("Cluster", "n2"), ("Local", "n1")])

@@ -27,6 +27,7 @@ from ferrolb.diagnostics.collect.this_machine import place_in_cluster
 from ferrolb.diagnostics.explain import (
     Connection,
     Examination,
+    concerned_services,
     depends_on_summary,
     diagnose,
     explain_address,
@@ -140,6 +141,11 @@ class Explainer:
             await survey.read_services_at(shown)  # another load balancer may have shared them
         if needs_all_services(self._decisions(), service):
             await survey.read_services()
+        elif service.selector:
+            await survey.read_with_pods_of(service)
+        others = concerned_services(self._decisions(), service)
+        unread = (other for other in others if other not in survey.snapshot().endpoints)
+        await asyncio.gather(*map(survey.read_endpoints, unread))
         examination = await self._examine([key])
         return explain_service(examination, key, connections=connections, ignore=self._ignore)
 
@@ -165,7 +171,8 @@ class Explainer:
         self._survey.require(POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND)
         decisions = self._decisions()
         pool = decisions.pools.pools.pools.get(name)
-        if pool and (pool.rules.written or name not in decisions.assigner.counters):
+        is_uncounted = pool and (pool.rules.written or name not in decisions.assigner.counters)
+        if is_uncounted or decisions.pools.errors:
             await self._survey.read_services()
         return explain_pool(await self._examine([]), name)
 

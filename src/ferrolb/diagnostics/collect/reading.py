@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 
     from ferrolb.diagnostics.collect.source import Listing, Source
     from ferrolb.diagnostics.snapshot import ProgramPod
-    from ferrolb.model import JsonObject
+    from ferrolb.model import JsonObject, Service
 
 T = TypeVar("T")
 
@@ -234,6 +234,17 @@ class Survey:
             return self._decode_service(data) if name in bytes(data) else None
 
         self._add_services(filter(None, self._decode(kube.SERVICES, listing, decode)))
+
+    async def read_with_pods_of(self, service: Service) -> None:
+        """Read the other Services with this one's namespace and selector, if that is allowed."""
+        listing = await self._source.read(kube.SERVICES, Query(namespace=service.key.namespace))
+        found = self._decode(kube.SERVICES, listing, self._decode_service)
+        self._add_services(
+            obj
+            for obj in found
+            if obj.metadata.name != service.key.name
+            and kube.service_from(obj).selector == service.selector
+        )
 
     async def read_events(self, key: ServiceKey) -> None:
         """Read the events of one Service."""

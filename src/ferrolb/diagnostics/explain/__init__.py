@@ -18,6 +18,7 @@ from ferrolb.diagnostics.explain.checks.replies import (
     reply_path_needs_endpoints,
 )
 from ferrolb.diagnostics.explain.clients import Connection, Symptom
+from ferrolb.diagnostics.explain.conflicts import concerned_services
 from ferrolb.diagnostics.explain.failover_time import needless_moves
 from ferrolb.diagnostics.explain.finding import as_sentence
 from ferrolb.diagnostics.explain.forwarding import readiness
@@ -68,6 +69,7 @@ __all__ = [
     "check_way_back",
     "cluster_preflight",
     "cluster_status",
+    "concerned_services",
     "controller_problem",
     "current_findings",
     "depends_on_summary",

@@ -7,6 +7,7 @@ from dataclasses import replace
 from itertools import count, pairwise
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.config import (
     BGP_ADVERTISEMENT_KIND,
     L2_ADVERTISEMENT_KIND,
@@ -22,7 +23,8 @@ from ferrolb.decisions.config import (
 )
 from ferrolb.diagnostics.explain import kubectl, segment
 from ferrolb.diagnostics.explain.catalogue import Finding, of_pools
-from ferrolb.diagnostics.report import Cause, advice
+from ferrolb.diagnostics.explain.remedy import Remedy
+from ferrolb.diagnostics.report import Cause, advice, name_some
 from ferrolb.model import (
     IPAddress,
     IPNetwork,
@@ -33,6 +35,7 @@ from ferrolb.model import (
     PoolName,
     Service,
     array_at,
+    object_at,
     parse_address,
     quote_some,
     text_at,
@@ -69,17 +72,30 @@ def misplaced(snapshot: Snapshot, kind: str, name: str = "") -> Finding | None:
         if beside and not any(_may_select(obj, _name(found)) for obj in snapshot.own(other)):
             copies[other] = beside[0]
     own = snapshot.installation.namespace
+    commands = tuple(
+        # a BGPPeer may hold a password, which is not printed
+        advice(f"create the BGPPeer {_name(obj)} in {own}")
+        if object_kind == PEER_KIND
+        else kubectl.create(kubectl.own_ref(snapshot, object_kind, _name(obj)), obj)
+        for object_kind, obj in copies.items()
+    )
+    pools = len(snapshot.own(POOL_KIND)) + (kind == POOL_KIND)
+    prices = (_price_of_copy(*copy) for copy in copies.items() if pools > 1)
     return of_pools.WRONG_NAMESPACE(
         ref=ObjectRef(kind, _namespace(found), _name(found)),
         namespace=own,
-        fix=[
-            # a BGPPeer may hold a password, which is not printed
-            advice(f"create the BGPPeer {_name(obj)} in {own}")
-            if object_kind == PEER_KIND
-            else kubectl.create(kubectl.own_ref(snapshot, object_kind, _name(obj)), obj)
-            for object_kind, obj in copies.items()
-        ],
+        fix=Remedy(commands).costing(*prices),
     )
+
+
+def _price_of_copy(kind: str, obj: JsonObject) -> str:
+    """Return how an object, once it is read, reaches the Services of other pools."""
+    spec = object_at(obj, "spec")
+    if kind == POOL_KIND and spec.get("autoAssign", True) and not array_at(obj, *_RESERVED):
+        return f"may expose any Service that waits on the network of pool {_name(obj)}"
+    if kind in _ADVERTISEMENTS and not spec.get("ipAddressPools"):
+        return f"may also announce other pools by {kind} {_name(obj)}"
+    return ""
 
 
 def misplaced_pool_for(snapshot: Snapshot, service: Service) -> Finding | None:
@@ -156,16 +172,14 @@ def invalid_pool(decisions: Decisions, name: str = "") -> Finding | None:
     """Return a finding if this pool, or any, is invalid; with a correction if that is evident."""
     for error in decisions.pools.errors:
         if error.object.kind in {POOL_KIND, LEGACY_POOL_KIND} and name in {"", error.object.name}:
-            lines = error.path.startswith("spec.addresses") and _corrected_addresses(
-                decisions, error.object.name
-            )
+            is_about_addresses = error.path.startswith("spec.addresses")
             is_served = error.object in decisions.earlier_versions
             found = (of_pools.EARLIER_POOL_IN_FORCE if is_served else of_pools.POOL_INVALID)(
                 pool=error.object.name,
                 ref=error.object,
                 why=error.cause or error.line,
                 path=error.path or "it",
-                fix=kubectl.patch_spec(error.object, {"addresses": lines}) if lines else "",
+                fix=_correction(decisions, error.object) if is_about_addresses else Remedy(),
                 causes=[Cause(error.path, error.message.replace("\n", "; "))],
             )
             overlapped = decisions.pools.leftovers.overlapped.get(PoolName(error.object.name), ())
@@ -218,7 +232,7 @@ def unadvertised(decisions: Decisions, pool: PoolName) -> Finding:
         else not snapshot.own(L2_ADVERTISEMENT_KIND)
     )
     kind = BGP_ADVERTISEMENT_KIND if is_routed else L2_ADVERTISEMENT_KIND
-    fix = _advertise(snapshot, kind, pool)
+    line = _advertise(snapshot, kind, pool)
     # one that names other pools may have their nodes, interfaces and routers, so it is left alone
     first = next((advertisement for its_kind, advertisement in existing if its_kind == kind), None)
     for its_kind, advertisement in existing:
@@ -227,7 +241,10 @@ def unadvertised(decisions: Decisions, pool: PoolName) -> Finding:
         if any(nearest_name(name, decisions.view.pools.pools) == pool for name in unknown):
             kind, first = its_kind, advertisement
             ref = kubectl.own_ref(snapshot, kind, _name(advertisement))
-            fix = kubectl.append(ref, "ipAddressPools", pool)
+            line = kubectl.append(ref, "ipAddressPools", pool)
+    fix = Remedy((line,))
+    if kind == BGP_ADVERTISEMENT_KIND and snapshot.own(PEER_KIND)[1:]:
+        fix = fix.costing(f"announces pool {pool} to routers that may not be meant for it")
     if first is None:
         return of_pools.NO_ADVERTISEMENT(pool=pool, kind=kind, fix=fix)
     causes = [
@@ -241,6 +258,12 @@ def unadvertised(decisions: Decisions, pool: PoolName) -> Finding:
     return of_pools.OTHER_POOL_ADVERTISED(
         pool=pool, kind=kind, name=_name(first), fix=fix, causes=causes
     )
+
+
+def advertise(decisions: Decisions, pool: PoolName) -> Remedy:
+    """Return the commands that get a pool an advertisement, if they are evident."""
+    fix = unadvertised(decisions, pool).values.get("fix")
+    return fix if isinstance(fix, Remedy) else Remedy()
 
 
 def advertisements_for(decisions: Decisions, pool: PoolName) -> set[ObjectRef]:
@@ -307,12 +330,36 @@ def _strays(snapshot: Snapshot, kind: str) -> list[JsonObject]:
     ]
 
 
+def _correction(decisions: Decisions, ref: ObjectRef) -> Remedy:
+    """Return the command that corrects a pool's addresses; its price is who loses one."""
+    if not (lines := _corrected_addresses(decisions, ref.name)):
+        return Remedy()
+    entries = (parse_entry(text_at(line)) for line in lines)
+    kept = [
+        prefix for entry in entries if not isinstance(entry, BadEntry) for prefix in entry.prefixes
+    ]
+    kept += _prefixes_of_others(decisions, ref.name)
+    losers = [
+        key
+        for key, service in sorted(decisions.snapshot.services.items())
+        if service.allocated_from == ref.name
+        and not all(any(ip in prefix for prefix in kept) for ip in addresses_of(service))
+    ]
+    remedy = Remedy((kubectl.patch_spec(ref, {"addresses": lines}),))
+    return remedy.costing(f"takes the address of {name_some(losers)}" if losers else "")
+
+
+def _prefixes_of_others(decisions: Decisions, name: str) -> list[IPNetwork]:
+    others = (pool for pool in decisions.pools.pools.pools.values() if pool.name != name)
+    return [prefix for pool in others for prefix in pool.prefixes]
+
+
 def _corrected_addresses(decisions: Decisions, name: str) -> JsonArray:
     """Return corrected `spec.addresses` for an invalid pool, without overlaps; or nothing."""
     written = array_at(decisions.snapshot.find(POOL_KIND, name), "spec", "addresses")
     if len(written) > _MAX_REPAIRED:
         return []
-    taken = [prefix for pool in decisions.pools.pools.pools.values() for prefix in pool.prefixes]
+    taken = _prefixes_of_others(decisions, name)
     lines: JsonArray = []
     for line in map(text_at, written):
         entry = parse_entry(line)

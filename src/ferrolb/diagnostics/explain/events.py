@@ -68,6 +68,12 @@ def newest_event(snapshot: Snapshot, service: Service, *entries: Entry) -> Findi
     return _service_event_finding(service, found[-1]) if found else None
 
 
+def event_messages(snapshot: Snapshot, service: Service, reason: str) -> list[str]:
+    """Return the messages of a Service's events with this reason, the oldest first."""
+    events = _events_of(snapshot, service)
+    return [text_at(event, "message") for event in events if text_at(event, "reason") == reason]
+
+
 def last_announcer(snapshot: Snapshot, service: Service) -> str:
     """Return the node in MetalLB's newest `nodeAssigned` of layer 2; empty if there is none."""
     found = (

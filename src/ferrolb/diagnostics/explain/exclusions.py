@@ -19,7 +19,8 @@ from ferrolb.diagnostics.explain.catalogue import (
     of_programs,
     of_services,
 )
-from ferrolb.diagnostics.explain.edits import Edit
+from ferrolb.diagnostics.explain.configuration import advertisements_for
+from ferrolb.diagnostics.explain.edits import Edit, offer
 from ferrolb.diagnostics.explain.finding import by_nodes
 from ferrolb.diagnostics.explain.programs import speaker_problem
 from ferrolb.diagnostics.report import command, name_some
@@ -30,7 +31,9 @@ from ferrolb.model import (
     LabelSelector,
     NodeName,
     ObjectRef,
+    PoolName,
     Service,
+    ServiceKey,
 )
 
 if TYPE_CHECKING:
@@ -85,12 +88,6 @@ def not_selected(
     return entry(node=list(nodes), ref=ref, fix=fix)
 
 
-def no_local_endpoint(service: Service, entry: Entry = of_nodes.NO_LOCAL_ENDPOINT) -> Finding:
-    """Return the finding that `externalTrafficPolicy: Local` rules out a node without Pods."""
-    fix = kubectl.patch_spec(kubectl.ref_of(service), {"externalTrafficPolicy": "Cluster"})
-    return entry(service=service.key, fix=fix)
-
-
 def endpoint_obstacle(decisions: Decisions, service: Service, node: NodeName) -> Finding:
     """Return whose missing endpoint rules out a node: the Service's own, or a sharer's."""
     snapshot = decisions.snapshot
@@ -98,9 +95,8 @@ def endpoint_obstacle(decisions: Decisions, service: Service, node: NodeName) ->
     if own and node in own.portless:
         return of_nodes.POD_WITHOUT_PORT()
     suits = not snapshot.services.get(service.key, service).is_local or (own and node in own.nodes)
-    return no_local_endpoint(
-        service, of_nodes.NO_ENDPOINT_OF_SHARER if suits else of_nodes.NO_LOCAL_ENDPOINT
-    )
+    entry = of_nodes.NO_ENDPOINT_OF_SHARER if suits else of_nodes.NO_LOCAL_ENDPOINT
+    return entry(service=service.key)
 
 
 def no_endpoint(snapshot: Snapshot, service: Service) -> Finding:
@@ -128,12 +124,20 @@ def no_endpoint(snapshot: Snapshot, service: Service) -> Finding:
 
 
 def service_not_selected(
-    service: Service, ref: ObjectRef, *, selectors: Sequence[LabelSelector]
+    decisions: Decisions,
+    service: Service,
+    *,
+    pool: PoolName,
+    ref: ObjectRef,
+    selectors: Sequence[LabelSelector],
 ) -> Finding:
     """Return the finding that an advertisement's serviceSelectors leave out the Service."""
-    edit = Edit(service).labelled(kubectl.labels_to_add(selectors, service.labels))
+    edit = Edit(decisions.snapshot.services[service.key])
+    edit = edit.labelled(kubectl.labels_to_add(selectors, service.labels))
+    if len(advertisements_for(decisions, pool)) > 1:
+        edit = edit.costing(f"exposes it by {ref.kind} {ref.name}, one of several for its pool")
     return of_pools.SERVICE_NOT_SELECTED(
-        service=service.key, ref=ref, selectors=selectors, fix=edit.lines
+        service=service.key, ref=ref, selectors=selectors, fix=offer(decisions, edit)
     )
 
 
@@ -157,7 +161,9 @@ def no_node(
     nodes = sorted(node for node, finding in excluded.items() if finding.code == code)
     found = excluded[min(nodes, key=lambda node: node not in homes)]
     if found.entry is of_nodes.NO_LOCAL_ENDPOINT:
-        found = of_nodes.NO_LOCAL_ENDPOINTS.with_values(found.values)
+        service = decisions.snapshot.services[cast("ServiceKey", found.values["service"])]
+        fix = offer(decisions, Edit(service).without_local())
+        found = of_nodes.NO_LOCAL_ENDPOINTS(service=service.key, fix=fix)
     else:
         is_only_cause = counts.keys() <= {code, of_nodes.NOT_SELECTED.code}
         found = _extend_to_nodes(decisions, found, nodes, is_only_cause=is_only_cause)

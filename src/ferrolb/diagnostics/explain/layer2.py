@@ -39,6 +39,7 @@ from ferrolb.diagnostics.explain.programs import (
     speaker_complaint,
     speaker_problem,
 )
+from ferrolb.diagnostics.explain.remedy import Remedy
 from ferrolb.diagnostics.report import Cause, name_some
 from ferrolb.model import (
     InterfaceRule,
@@ -169,7 +170,11 @@ class Layer2:
                     return found
             first = view.advertisements_of_pool(self._pool)[0]
             return exclusions.service_not_selected(
-                self._service, self._ref(first.name), selectors=first.service_selectors
+                self._decisions,
+                self._service,
+                pool=self._pool,
+                ref=self._ref(first.name),
+                selectors=first.service_selectors,
             )
         if (
             isinstance(decision, Withhold)
@@ -305,7 +310,7 @@ class Layer2:
                 protocol=protocol,
                 inside=inside,
                 ref=ref,
-                fix=fixes,
+                fix=Remedy(tuple(fixes), ("may move other addresses, which breaks connections",)),
                 causes=causes,
             )
         entries = pools[self._pool].entries if self._pool in pools else ()
@@ -320,12 +325,13 @@ class Layer2:
             if name != self._pool
             and any(segment.interfaces_for(facts, prefix[0]) for prefix in pool.prefixes)
         )
-        fix = first_working(decisions, map(Edit(self._service).without_address().to_pool, on_link))
+        start = Edit(self._snapshot.services[self._service.key]).without_address()
+        fix = first_working(decisions, map(start.to_pool, on_link))
         return of_layer2.OUTSIDE_SUBNETS(
             pool=self._pool, ip=ip, protocol=protocol, fix=fix, causes=causes
         )
 
-    def _add_interfaces(self, elected: NodeFacts, ip: IPAddress) -> tuple[ObjectRef, list[str]]:
+    def _add_interfaces(self, elected: NodeFacts, ip: IPAddress) -> tuple[ObjectRef, Remedy]:
         """Return the L2Advertisement, and commands that add its nodes' interfaces to its list."""
         advertisement = next(
             advertisement
@@ -341,7 +347,15 @@ class Layer2:
                 if interface.can_announce and node in advertisement.nodes
             ]
             if len(usable) > 1:
-                return ref, []
+                return ref, Remedy()
             names.update(usable)
         added = sorted(names - advertisement.interfaces)
-        return ref, [kubectl.append(ref, "interfaces", name) for name in added]
+        remedy = Remedy(tuple(kubectl.append(ref, "interfaces", name) for name in added))
+        others = [
+            pool
+            for pool, of_pool in self._decisions.view.advertisements.items()
+            if pool != self._pool and any(each.name == advertisement.name for each in of_pool)
+        ]
+        if others:
+            remedy = remedy.costing(f"also announces pool {name_some(others)} on that interface")
+        return ref, remedy

@@ -17,7 +17,7 @@ from ferrolb.decisions.assign import (
 )
 from ferrolb.decisions.config import POOL_KIND, ConditionReason, nearest_name, rule_path
 from ferrolb.decisions.ipam import claim_of, why_reserved
-from ferrolb.diagnostics.explain import kubectl, requests
+from ferrolb.diagnostics.explain import conflicts, kubectl, requests
 from ferrolb.diagnostics.explain.catalogue import (
     DECIDED,
     REPORTED,
@@ -60,6 +60,7 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
+    from ferrolb.diagnostics.explain.remedy import Remedy
     from ferrolb.diagnostics.snapshot import Decisions, Snapshot
 
 _MAY_FOLLOW_FROM_IGNORING: Final = frozenset(
@@ -92,10 +93,13 @@ def needs_all_services(decisions: Decisions, service: Service) -> bool:
         return True
     requested = address_request_of(service, decisions.pools.pools)
     is_nearly_named = any(find_near_misses(decisions.pools.pools, {service.key}))
-    if requested.is_several or requested.reserved or is_nearly_named:
+    # the correction of an invalid pool must leave other Services their addresses
+    if requested.is_several or requested.reserved or is_nearly_named or decisions.pools.errors:
         return True
+    # the holder of a requested address may need a free one
+    wanted = set(requested.ips).difference(service.addresses_in_status)
     if service.ingress or requested.ips:
-        return False
+        return bool(decisions.holders_of(wanted))
     # nor why an address cannot be shared, or what else than assignments fills a pool
     if claim_of(service).terms.sharing or any(rule.excluded or rule.reservations for rule in rules):
         return True
@@ -167,7 +171,7 @@ def refusal(decisions: Decisions, service: Service, outcome: Outcome) -> Finding
         case Reason.NOT_IN_POOL:
             return requests.not_in_pool(decisions, service, outcome)
         case _ if is_named and reason in _SHARING:
-            return requests.taken(decisions, service, outcome)
+            return conflicts.taken(decisions, service, outcome)
         case Reason.NO_CLUSTER_IP:
             return of_services.NO_CLUSTER_IP(service=service.key)
         case Reason.NOT_ENOUGH_CLUSTER_IPS:
@@ -274,16 +278,13 @@ def _no_suitable_pool_finding(
     pool = pools[first.pool]
     ref = kubectl.own_ref(snapshot, POOL_KIND, first.pool)
     missing = missing_namespaces(snapshot, first.pool)
-    fix: str | tuple[str, ...] = requests.remedy(decisions, service)
+    fix: str | Remedy = requests.remedy(decisions, service)
     why = first.text
-    if first.reason in _SHORTAGES and first.cause:
+    if first.reason is Reason.NO_FREE_ADDRESS or (first.reason in _SHORTAGES and first.cause):
         why = first.cause
-        opting_in = requests.share_across_pods(decisions, service, pool=first.pool)
-        entry = of_pools.NOT_SHARED_ACROSS_PODS if opting_in else _SHORTAGES[first.reason]
-        fix = opting_in or fix
-    elif first.reason is Reason.NO_FREE_ADDRESS:
-        is_requested = address_request_of(service, decisions.pools.pools).pool == first.pool
-        entry = of_pools.REQUESTED_POOL_FULL if is_requested else of_pools.NO_FREE_ADDRESS
+        sharing = conflicts.share_in_pool(decisions, service, pool=first.pool)
+        entry = _shortage(decisions, service, first, may_share=bool(sharing))
+        fix = sharing or fix
     elif first.reason is Reason.NOT_AUTO_ASSIGN:
         entry = of_pools.NOT_AUTO_ASSIGN
     elif first.reason in (Reason.NO_ADDRESS_OF_FAMILY, Reason.FAMILY_MISMATCH):
@@ -315,6 +316,17 @@ def _no_suitable_pool_finding(
             for verdict in verdicts
         ],
     )
+
+
+def _shortage(
+    decisions: Decisions, service: Service, verdict: PoolVerdict, *, may_share: bool
+) -> Entry:
+    if verdict.cause:
+        return of_pools.NOT_SHARED_ACROSS_PODS if may_share else _SHORTAGES[verdict.reason]
+    if may_share and decisions.with_pods_of(service):
+        return of_pools.FULL_BESIDE_SAME_PODS
+    is_requested = address_request_of(service, decisions.pools.pools).pool == verdict.pool
+    return of_pools.REQUESTED_POOL_FULL if is_requested else of_pools.NO_FREE_ADDRESS
 
 
 def _unreadable_bans(decisions: Decisions, pool: Pool) -> str:

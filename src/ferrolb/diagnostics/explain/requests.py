@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.assign import Outcome, address_request_of, meant_annotation
 from ferrolb.decisions.config import POOL_KIND, explain_name, intended_prefixes, nearest_name
-from ferrolb.decisions.ipam import claim_of
-from ferrolb.diagnostics.explain import kubectl
+from ferrolb.diagnostics.explain import kubectl, texts
 from ferrolb.diagnostics.explain.catalogue import Finding, of_services
 from ferrolb.diagnostics.explain.configuration import invalid_pool, misplaced
-from ferrolb.diagnostics.explain.edits import GIVES_UP_ADDRESS, Edit, first_working, usual_edits
+from ferrolb.diagnostics.explain.edits import (
+    Edit,
+    first_working,
+    offer,
+    usual_edits,
+)
+from ferrolb.diagnostics.explain.events import event_messages
+from ferrolb.diagnostics.explain.remedy import Remedy
 from ferrolb.diagnostics.report import Cause, Severity
 from ferrolb.model import (
-    OTHER_PODS_ANNOTATION,
     Annotation,
     Reason,
     Service,
@@ -24,19 +28,15 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator
 
     from ferrolb.diagnostics.snapshot import Decisions
 
 
-_TAKEN: Final = {
-    Reason.ADDRESS_IN_USE: of_services.ADDRESS_IN_USE,
-    Reason.SHARING_REFUSED: of_services.SHARING_REFUSED,
-    Reason.PORT_IN_USE: of_services.PORT_IN_USE,
-}
+_IGNORED: Final = "AnnotationIgnored"
 
 
-def remedy(decisions: Decisions, service: Service) -> tuple[str, ...]:
+def remedy(decisions: Decisions, service: Service) -> Remedy:
     """Return an edit of the Service that gets it an address, if there is one."""
     return first_working(decisions, usual_edits(decisions, service))
 
@@ -46,11 +46,11 @@ def ignored_requests(decisions: Decisions, service: Service, outcome: Outcome) -
     for note in outcome.events:
         if note.reason == "AddressPoolNotFound":
             yield _missing_pool(decisions, service).rated(Severity.WARNING)
-        elif note.reason == "AnnotationIgnored":
-            edit = Edit(service, (_correct_annotations(decisions, service),)).careful()
-            yield of_services.ANNOTATION_IGNORED(
-                service=service.key, message=note.message, fix=edit.lines
-            )
+        elif note.reason == _IGNORED and not texts.marked_pool_in(note.message):
+            edit = _corrected_annotations(decisions, service).careful()
+            yield _ignored(decisions, edit, note.message)
+    if found := _pool_in_mark(decisions, service, outcome):
+        yield found
 
 
 def bad_request(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
@@ -60,12 +60,13 @@ def bad_request(decisions: Decisions, service: Service, outcome: Outcome) -> Fin
         ref = kubectl.ref_of(service)
         return of_services.BAD_OWN_REQUEST(service=service.key, why=why, ref=ref, source=source)
     text = service.annotation(Annotation.LOAD_BALANCER_IPS) or service.load_balancer_ip
-    fix: tuple[str, ...] = ()
+    fix = Remedy()
     if meant := intended_prefixes(text.partition("/")[0]):
         ips = ",".join(str(prefix[0]) for prefix in meant)
-        edit = Edit(service).annotated(Annotation.LOAD_BALANCER_IPS, ips).without_field()
+        edit = Edit(service, is_respelling=True).without_field()
+        edit = edit.annotated(Annotation.LOAD_BALANCER_IPS, ips)
         is_kept = service.load_balancer_ip in {"", text}
-        fix = first_working(decisions, [edit if is_kept else edit.costing(GIVES_UP_ADDRESS)])
+        fix = first_working(decisions, [edit if is_kept else edit.giving_up_address()])
     return of_services.BAD_REQUEST(
         service=service.key, why=outcome.verdict.explanation, fix=fix or remedy(decisions, service)
     )
@@ -93,80 +94,6 @@ def not_in_pool(decisions: Decisions, service: Service, outcome: Outcome) -> Fin
     )
 
 
-def taken(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
-    """Return why the Service may not share the requested address with its holders."""
-    reason = outcome.verdict.reason
-    ips = set(address_request_of(service, decisions.pools.pools).ips)
-    why, fix = outcome.verdict.cause or outcome.verdict.explanation, remedy(decisions, service)
-    holders = [
-        holder
-        for holder in decisions.snapshot.services.values()
-        if holder.key != service.key
-        and decisions.view.handles(holder)
-        and not ips.isdisjoint(holder.addresses_in_status)
-    ]
-    if not holders or any(holder.is_being_deleted for holder in holders):
-        return _TAKEN[reason](service=service.key, why=why, fix=fix)
-    other = max(holders, key=lambda holder: len(set(holder.ports) & set(service.ports)))
-    own, others = claim_of(service).terms, claim_of(other).terms
-    if common := sorted(set(own.ports) & set(others.ports)):
-        entry = of_services.PORT_IN_COMMON
-    else:
-        entry = of_services.KEYS_DIFFER
-        if own.sharing and own.sharing == others.sharing:
-            entry = (
-                of_services.SELECTORS_DIFFER
-                if own.backend and others.backend
-                else of_services.POLICIES_DIFFER
-            )
-        is_own = all(holder.key.namespace == service.key.namespace for holder in holders)
-        if is_own:
-            fix = _share(service, other, holders) or fix
-    return entry.under(_TAKEN[reason])(
-        service=service.key,
-        ip=next(ip for ip in other.addresses_in_status if ip in ips),
-        holder=other.key,
-        port=min(common, default=None),
-        fix=fix,
-        causes=[Cause("", why, reason)],
-    )
-
-
-def share_across_pods(decisions: Decisions, service: Service, *, pool: str) -> tuple[str, ...]:
-    """Return the commands that let a Service join those of its namespace and key in a full pool."""
-    with_key = decisions.by_sharing_key.get(service.annotation(Annotation.ALLOW_SHARED_IP), ())
-    holders = [holder for holder in with_key if holder.allocated_from == pool]
-    may_join = all(
-        holder.key.namespace == service.key.namespace
-        and set(holder.ports).isdisjoint(service.ports)
-        for holder in holders
-    )
-    return _share(service, holders[0], holders) if holders and may_join else ()
-
-
-def _share(service: Service, other: Service, holders: Sequence[Service]) -> tuple[str, ...]:
-    """Return the commands that let a Service join these holders, of which `other` is one."""
-    own, others = claim_of(service).terms, claim_of(other).terms
-    key = others.sharing or own.sharing or other.key.name
-    mine, theirs = (
-        Edit(sharer).annotated(Annotation.ALLOW_SHARED_IP, key) for sharer in (service, other)
-    )
-    edit = Edit(service, (*mine.do, *theirs.do))
-    if theirs.do:
-        edit = edit.costing(f"makes {other.key} share its address")
-    if not all(own.suits_pods_of(claim_of(holder).terms) for holder in holders):
-        opting_in = (
-            kubectl.set_metadata(
-                "annotate", kubectl.ref_of(sharer), {OTHER_PODS_ANNOTATION: "true"}
-            )
-            for sharer in (service, *holders)
-            if not sharer.shares_with_other_pods
-        )
-        edit = replace(edit, do=(*edit.do, *opting_in))
-        edit = edit.costing("limits the address to nodes with Pods of every Local Service")
-    return edit.lines
-
-
 def _missing_pool(decisions: Decisions, service: Service) -> Finding:
     wanted = service.annotation(Annotation.ADDRESS_POOL)
     pools = decisions.pools.pools.pools
@@ -174,11 +101,42 @@ def _missing_pool(decisions: Decisions, service: Service) -> Finding:
     start = Edit(service)
     edit = start.annotated(Annotation.ADDRESS_POOL, meant) if meant else start.to_pool(None)
     return misplaced(decisions.snapshot, POOL_KIND, wanted) or of_services.POOL_NOT_FOUND(
-        service=service.key, name=wanted, hint=explain_name(wanted, pools), fix=edit.careful().lines
+        service=service.key,
+        name=wanted,
+        hint=explain_name(wanted, pools),
+        fix=offer(decisions, edit.careful()),
     )
 
 
-def _correct_annotations(decisions: Decisions, service: Service) -> str:
+def _pool_in_mark(decisions: Decisions, service: Service, outcome: Outcome) -> Finding | None:
+    """Return a finding if a pool was named in `ip-allocated-from-pool`, and is still not requested.
+
+    The controller overwrites that annotation, so afterwards only its event shows the mistake.
+    """
+    request = address_request_of(service, decisions.pools.pools)
+    if request.pool or request.ips or request.reserved:
+        return None
+    recorded = event_messages(decisions.snapshot, service, _IGNORED)
+    for message in (*(note.message for note in outcome.events), *reversed(recorded)):
+        if pool := texts.marked_pool_in(message):
+            if pool == outcome.pool or pool not in decisions.pools.pools.pools:
+                return None
+            edit = Edit(service).to_pool(pool).careful()
+            return _ignored(decisions, edit, message)
+    return None
+
+
+def _ignored(decisions: Decisions, edit: Edit, message: str) -> Finding:
+    service = edit.service
+    return of_services.ANNOTATION_IGNORED(
+        service=service.key,
+        message=message,
+        ref=kubectl.ref_of(service),
+        fix=offer(decisions, edit),
+    )
+
+
+def _corrected_annotations(decisions: Decisions, service: Service) -> Edit:
     changes: dict[str, str | None] = {}
     for annotation in Annotation:
         if service.annotations.get(annotation.legacy) not in {None, service.annotation(annotation)}:
@@ -200,9 +158,4 @@ def _correct_annotations(decisions: Decisions, service: Service) -> str:
                     name: None,
                     meant: service.annotations.get(meant) or text_at(meta, "annotations", name),
                 }
-    ref = kubectl.ref_of(service)
-    return (
-        kubectl.set_metadata("annotate", ref, changes)
-        if changes
-        else kubectl.edit(ref, "correct the metadata")
-    )
+    return Edit(service, is_respelling=True).with_annotations(changes)

@@ -32,6 +32,7 @@ from ferrolb.diagnostics.explain.finding import (
 from ferrolb.diagnostics.explain.forwarding import awaits_probes, not_serving
 from ferrolb.diagnostics.explain.planned_work import draining_line
 from ferrolb.diagnostics.explain.programs import not_reported
+from ferrolb.diagnostics.explain.remedy import Remedy
 from ferrolb.diagnostics.explain.segment import starting
 from ferrolb.diagnostics.explain.sessions import session_of, session_state, shortfalls
 from ferrolb.diagnostics.report import Severity, name_some
@@ -73,6 +74,7 @@ class Routing:
         self._service = contest.service
         self._pool = pool
         self._endpoints = contest.endpoints
+        self._unselected: dict[str, Finding] = {}
 
     def examine(self) -> Announcement:
         """Return which nodes announce to routers, and why the others do not."""
@@ -269,9 +271,7 @@ class Routing:
                     (error for error in errors if error.object in meant), kind
                 ) or of_nodes.NO_BGP_ADVERTISEMENT(node=node)
             case WithholdReason.NO_MATCHING_ADVERTISEMENT:
-                found = exclusions.service_not_selected(
-                    self._service, self._ref(kind, own[0].name), selectors=own[0].service_selectors
-                )
+                found = self._not_selected_by(own[0])
             case WithholdReason.CONFLICTING_ADVERTISEMENTS:
                 found = of_bgp.CONFLICTING(
                     service=self._service.key,
@@ -288,6 +288,18 @@ class Routing:
             case _:
                 found = self._obstacle_finding(node, reason)
         return found
+
+    def _not_selected_by(self, advertisement: BgpAdvertisement) -> Finding:
+        """Return one finding for all nodes, since the trial of its remedy covers them all."""
+        if advertisement.name not in self._unselected:
+            self._unselected[advertisement.name] = exclusions.service_not_selected(
+                self._decisions,
+                self._service,
+                pool=self._pool,
+                ref=self._ref(BGP_ADVERTISEMENT_KIND, advertisement.name),
+                selectors=advertisement.service_selectors,
+            )
+        return self._unselected[advertisement.name]
 
     def _obstacle_finding(self, node: NodeName, reason: WithholdReason) -> Finding:
         """Return why a node has no routes although the configuration gives it some."""
@@ -337,9 +349,7 @@ def no_peer(decisions: Decisions, node: NodeName, *, advertisement: BgpAdvertise
     all_peers = [peer.name for peer in (*config.peers, *config.other_peers)]
     meant = sorted({nearest for name in named if (nearest := nearest_name(name, all_peers))})
     ref = kubectl.own_ref(snapshot, BGP_ADVERTISEMENT_KIND, advertisement.name)
-    return (of_bgp.PEER_MISSPELT if meant else of_bgp.PEER_NOT_NAMED)(
-        node=node,
-        names=named,
-        name=advertisement.name,
-        fix=[kubectl.append(ref, "peers", peer) for peer in meant or all_peers[:1]],
-    )
+    fix = Remedy(tuple(kubectl.append(ref, "peers", peer) for peer in meant or all_peers[:1]))
+    if all_peers[1:] or not meant:  # a similar name may be that of another network's router
+        fix = fix.costing("sends the routes to routers that the advertisement leaves out")
+    return of_bgp.PEER_NOT_NAMED(node=node, names=named, name=advertisement.name, fix=fix)

@@ -33,6 +33,9 @@ if TYPE_CHECKING:
 
 _ABOUT_STEPS: Final = (of_requests.PROBES_UNANSWERED.code, of_requests.LOST.code)
 
+_LOCAL: Final = "Local keeps the client's address"
+_CLUSTER: Final = "Cluster hides the client's address, unlike Local"
+
 
 def explain_service(
     examination: Examination,
@@ -80,6 +83,7 @@ def explain_service(
         "health": verdict.health.value,
         "addresses": [*found.addresses],
         "ports": [str(port) for port in found.service.ports],
+        "externalTrafficPolicy": "Local" if found.service.is_local else "Cluster",
         "nodes": [*found.nodes],
         "layer2": {
             ip: [*nodes] for announcement in found.ways for ip, nodes in announcement.places.items()
@@ -112,7 +116,11 @@ def _healthy_answer(
         claim = "is announced, but was not tested from a client"
     entry = _healthy_verdict(decisions, found)
     verdict = entry(addresses=found.address_list, summary=summary)
-    footer = _testing_advice(service, connections, answers_ping=entry is of_answers.WORKS_WITH_PING)
+    is_shared = len(decisions.holders_of(addresses_of(service))) > 1
+    answering = "the ports of the Services that share it" if is_shared else "its ports"
+    if entry is of_answers.WORKS_WITH_PING:
+        answering += " and ping"
+    footer = _testing_advice(service, connections, answering=answering)
     return replace(answer_of(verdict, decisions.snapshot, f"{service.key} {claim}:"), footer=footer)
 
 
@@ -127,25 +135,28 @@ def _healthy_verdict(decisions: Decisions, found: Diagnosis) -> Entry:
 def _background(decisions: Decisions, service: Service) -> Iterator[Cause]:
     snapshot = decisions.snapshot
     if nodes := snapshot.endpoints.get(service.key, Endpoints()).nodes:
-        yield Cause("endpoints", f"on {name_some(sorted(nodes))}")
+        policy = _LOCAL if service.is_local else _CLUSTER
+        yield Cause("endpoints", f"on {name_some(sorted(nodes))}; externalTrafficPolicy {policy}")
     if service.allocated_from:
         rule = decisions.assigner.decide(service).verdict.rule if can_decide(snapshot) else None
         why = f"; a Service gets {rule}" if rule and rule is not AddressRule.KEPT else ""
         yield Cause("pool", service.allocated_from + why)
 
 
-def _testing_advice(
-    service: Service, connections: Sequence[Connection], *, answers_ping: bool
-) -> str:
+def _testing_advice(service: Service, connections: Sequence[Connection], *, answering: str) -> str:
     ip = addresses_of(service)[0]
     host = ip if ip.version == 4 else f"[{ip}]"
     port = next((port.port for port in service.ports if port.protocol == "TCP"), None)
-    also = " and ping" if answers_ping else ""
+    others = " or ".join(sorted({port.protocol for port in service.ports} - {"TCP"}))
+    untried = f"--connect cannot try {others}. " if others else ""
+    only = f"At this address, only {answering} answer."
     if port is None:
-        return f"Not checked: whether its ports answer. Only they{also} do at this address."
+        return f"Not checked: whether its ports answer. {untried}{only}"
     curl = f"curl {'https' if port == 443 else 'http'}://{host}:{port}"
     if not connections:
-        return f"Not checked: whether its ports answer; --connect tries them. Try: {curl}"
+        tries = "those of TCP" if others else "them"
+        return f"Not checked: whether its ports answer; --connect tries {tries}. Try: {curl}"
     if insider := connections[0].insider:
-        return f"This is {insider}, so only its service proxy was tested. On a client, try: {curl}"
-    return f"No data was sent. Only the Service's ports{also} answer at this address. Try: {curl}"
+        tested = f"This is {insider}, so only its service proxy was tested."
+        return f"{tested} {untried}On a client, try: {curl}"
+    return f"No data was sent. {untried}{only} Try: {curl}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 
 from ferrolb.diagnostics.explain.catalogue import (
     Finding,
@@ -31,6 +31,7 @@ from ferrolb.diagnostics.explain.forwarding import readiness
 from ferrolb.diagnostics.explain.planned_work import why_cordon_flag_is_idle
 from ferrolb.diagnostics.explain.programs import lease_holder
 from ferrolb.diagnostics.explain.segment import carried
+from ferrolb.diagnostics.explain.sharing import is_meant_to_share
 from ferrolb.diagnostics.explain.usage import fill_of, usage_of
 from ferrolb.diagnostics.explain.verdict import Health
 from ferrolb.diagnostics.explain.verdicts import Verdicts, is_doubt
@@ -176,8 +177,26 @@ def current_findings(verdicts: Verdicts) -> list[Finding]:
     remarks = (
         *examination.findings([POOL_USAGE, SPREAD]),
         *(doubt for doubt in verdicts.doubts() if doubt.code not in known),
+        *_pairs_apart(census),
     )
     return ranked([*found, *impairing, *effects, *remarks])
+
+
+def _pairs_apart(census: Census) -> list[Finding]:
+    """Return one remark for all Services that are meant to share, and by chance do not."""
+    decisions = census.examination.decisions
+    services = decisions.snapshot.services
+    pairs = [
+        finding.after(f"{key} does not share:", is_name=True)
+        for key, diagnosis in census.diagnoses.items()
+        for finding in diagnosis.findings
+        if finding.entry is of_services.PAIR_APART
+        and is_meant_to_share(
+            decisions, services[key], services[cast("ServiceKey", finding.values["other"])]
+        )
+    ]
+    objects = frozenset().union(*(finding.objects for finding in pairs))
+    return [replace(first, objects=objects) for first in pairs[:1]]
 
 
 def _failed_connections(

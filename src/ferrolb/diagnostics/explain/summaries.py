@@ -10,8 +10,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.announce import Advertise, addresses_of
-from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Finding, of_bgp
+from ferrolb.diagnostics.explain.edits import Edit, offer
 from ferrolb.model import Endpoints
 
 if TYPE_CHECKING:
@@ -43,14 +43,13 @@ def misleading_summary(decisions: Decisions, service: Service) -> Finding | None
                 # routers pass routes on, so one that has none of this Service competes too
                 best = own.get(router, narrowest)
                 if ip in prefix and best.prefixlen <= prefix.prefixlen < ip.max_prefixlen:
-                    ref = kubectl.ref_of(service)
                     return of_bgp.SUMMARY_WITH_LOCAL(
                         service=service.key,
                         node=node,
                         prefix=prefix,
                         router=router,
                         other=other.key,
-                        fix=kubectl.patch_spec(ref, {"externalTrafficPolicy": "Cluster"}),
+                        fix=offer(decisions, Edit(service).without_local()),
                     )
     return None
 

@@ -10,6 +10,7 @@ import re
 from typing import Final
 
 _ANNOUNCING: Final = re.compile(r'announcing from node "([^"]+)"(?: with protocol "(\w+)")?')
+_MARKED: Final = re.compile(r"ip-allocated-from-pool requests nothing.*address-pool: (\S+)$")
 _VIOLATION: Final = re.compile(r'violates PodSecurity "(\w+)')
 
 
@@ -20,6 +21,12 @@ def announcer_in(message: str) -> tuple[str, str]:
     """
     found = _ANNOUNCING.search(message)
     return (found[1], found[2] or "") if found else ("", "")
+
+
+def marked_pool_in(message: str) -> str:
+    """Return the pool of a Warning that `ip-allocated-from-pool` is no request; else ""."""
+    found = _MARKED.search(message)
+    return found[1] if found else ""
 
 
 def violated_level_in(message: str) -> str:

@@ -64,7 +64,9 @@ class Verdicts:
         yield from unanswered_probes(self.census.examination, {*reached, *self.by_service})
 
     def is_weak(self, finding: Finding) -> bool:
-        """Return whether a finding is a doubt that healthy Services often get."""
+        """Return whether a finding is a remark or doubt that healthy Services often get."""
+        if finding.entry is of_services.PAIR_APART:
+            return True
         if finding.code != of_requests.PROBES_UNANSWERED.code:
             return False
         names = {*finding.names(Kind.SERVICE)}

@@ -28,7 +28,7 @@ from tests.unit.diagnostics.explain.test_checks import (
 import ferrolb.diagnostics.explain
 from ferrolb.diagnostics.collect.last_errors import error_in
 from ferrolb.diagnostics.explain import CATALOGUE, Connection, catalogue
-from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Run
+from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Harmless, Look, Offer, Run
 from ferrolb.diagnostics.explain.clients import about_clients
 from ferrolb.diagnostics.report import Severity
 from ferrolb.diagnostics.snapshot import Decisions, Snapshot
@@ -48,8 +48,12 @@ def fields_of(step):
     match step:
         case ByHand(what):
             return {"ref"} | fields_of(what)
-        case Run(cost, otherwise):
-            return {"fix"} | fields_of(cost) | fields_of(otherwise)
+        case Look():
+            return {"fix"}
+        case Offer(otherwise) | Run(Harmless(), otherwise):
+            return {"fix"} | fields_of(otherwise)
+        case Run(price, otherwise):
+            return {"fix"} | fields_of(price) | fields_of(otherwise)
     return {name.partition(".")[0] for _, name, _, _ in Formatter().parse(step) if name} - {"or"}
 
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, TypeAlias, cast
 from typing_extensions import override
 
 from ferrolb.diagnostics.explain import kubectl
+from ferrolb.diagnostics.explain.remedy import Remedy
 from ferrolb.diagnostics.report import Cause, Severity, advice, at_a_cost, name_some
 from ferrolb.model import ObjectRef, quote, quote_short, quote_some
 
@@ -52,18 +53,37 @@ class ByHand:
 
 
 @dataclass(frozen=True, slots=True)
-class Run:
-    """A step of a remedy that prints the shell commands given as the finding's value `fix`.
+class Look:
+    """A step that prints the commands in the finding's value `fix`, which only read."""
 
-    `cost` describes a drawback of running them; if it is set, they are printed commented out. If
-    `fix` is empty, the step `otherwise` is printed instead.
+
+@dataclass(frozen=True, slots=True)
+class Harmless:
+    """The claim that commands have no price, in the sense of `Remedy`, in any cluster."""
+
+    because: str
+
+
+@dataclass(frozen=True, slots=True)
+class Run:
+    """A step that prints the commands in the finding's value `fix`, which change the cluster.
+
+    They are commented out below `price`, unless that is `Harmless`. If `fix` is empty, the step
+    `otherwise` is printed instead.
     """
 
-    cost: str = ""
+    price: str | Harmless
     otherwise: str | ByHand = ""
 
 
-Step: TypeAlias = str | ByHand | Run
+@dataclass(frozen=True, slots=True)
+class Offer:
+    """Like `Run`, for commands whose price depends on the cluster: `fix` is a `Remedy`."""
+
+    otherwise: str | ByHand = ""
+
+
+Step: TypeAlias = str | ByHand | Look | Run | Offer
 """A step of a finding's remedy: a text of advice, an object to edit, or commands to run.
 
 In a text, the placeholder `{or}` becomes "or " after an earlier step, and is empty otherwise.
@@ -140,7 +160,9 @@ class Entry:
     def with_values(self, values: Mapping[str, object], causes: Collection[Cause] = ()) -> Finding:
         """Return a finding of this kind, with its templates filled from a mapping."""
         lines: list[str] = []
-        for step in self.do:
+        fix = values.get("fix")
+        gives_up = isinstance(fix, Remedy) and fix.is_concession
+        for step in sorted(self.do, key=lambda step: gives_up and isinstance(step, Offer)):
             lines += _lines(step, {**values, "or": "or " if lines else ""})
         return Finding(
             entry=self,
@@ -252,10 +274,15 @@ def _lines(step: Step, values: Mapping[str, object]) -> tuple[str, ...]:
     match step:
         case ByHand(what):
             return (kubectl.edit(cast("ObjectRef", values["ref"]), _fill(what, values)),)
-        case Run(cost, otherwise):
-            if not values["fix"]:
-                return _lines(otherwise, values) if otherwise else ()
-            commands = _items(values["fix"])
-            return at_a_cost(_fill(cost, values), *commands) if cost else tuple(commands)
+        case Run(_, otherwise) | Offer(otherwise) if not values["fix"]:
+            return _lines(otherwise, values)
+        case Look() | Run(Harmless()):
+            return tuple(_items(values["fix"]))
+        case Run(price):
+            return at_a_cost(_fill(str(price), values), *_items(values["fix"]))
+        case Offer():
+            opening = "alternatively, this" if values["or"] else "this"
+            return cast("Remedy", values["fix"]).lines(opening)
         case _:
-            return (advice(_fill(step, values)),)
+            text = _fill(step, values)
+            return (advice(text),) if text else ()

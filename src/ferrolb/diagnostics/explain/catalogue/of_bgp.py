@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from ferrolb.diagnostics.explain.catalogue import of_nodes
-from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Entry, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Entry, Harmless, Kind, Offer, Run
 from ferrolb.diagnostics.report import Severity
 
 _SESSION: Final = (Kind.NODE, Kind.PEER)
@@ -29,9 +29,8 @@ PEER_UNUSED = NO_PEER.variant(
 )
 PEER_NOT_NAMED = NO_PEER.variant(
     _NONE + " among {names:qsome}, which BGPAdvertisement {name:q} names",
-    Run("this sends the routes to routers that the advertisement leaves out"),
+    Offer(),
 )
-PEER_MISSPELT = NO_PEER.variant(PEER_NOT_NAMED.text, Run())
 POOL_NOT_ROUTED = NO_PEER.variant("{why}", concerns=(Kind.POOL,))
 
 NOT_REACHED = Entry(
@@ -71,7 +70,7 @@ WRONG_PEER_AS = Entry(
     Severity.ERROR,
     _SESSION,
     "the router {router} has another AS than peerASN {peer_asn}",
-    (Run(otherwise=ByHand("correct peerASN or dynamicASN")),),
+    (Run(Harmless("no session with that router is up"), ByHand("correct peerASN or dynamicASN")),),
     meaning="The router's ASN differs from `peerASN`.",
     remedy="Correct `peerASN`.",
 )
@@ -216,7 +215,7 @@ SUMMARY_WITH_LOCAL = Entry(
     ),
     (
         "give that router host routes too, by a BGPAdvertisement without aggregationLength",
-        Run("or give up the policy Local, so that Pods no longer see client addresses"),
+        Offer(),
     ),
     meaning=(
         "A Service with `externalTrafficPolicy: Local` has only a summary route. Nodes without "

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from ferrolb.diagnostics.explain.catalogue.entry import Entry, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.entry import Entry, Harmless, Kind, Offer, Run
 from ferrolb.diagnostics.report import Severity
 
 POD_SECURITY = Entry(
@@ -55,7 +55,7 @@ LEFT_REQUEST = Entry(
     Severity.WARNING,
     (Kind.SERVICE,),
     "{instead} must replace {annotation} of {service}, which FerroLB does not read",
-    (Run(),),
+    (Offer(),),
     meaning="A Service requests its address in a [former load balancer's](switching.md) "
     "annotation.",
     remedy="Write `metallb.io/loadBalancerIPs`, or reserve the address.",
@@ -71,14 +71,14 @@ SHARED_WITHOUT_KEY = Entry(
     Severity.ERROR,
     (Kind.SERVICE,),
     "without a common metallb.io/allow-shared-ip, only one of {service:some} keeps {ip}",
-    (Run(),),
+    (Offer(),),
     meaning="Services share an address by the rules of a former load balancer.",
     remedy="Give them the same `metallb.io/allow-shared-ip` before the controller starts.",
     impairs=True,
 )
 LEFT_SHARING_KEY = replace(SHARED_WITHOUT_KEY, impairs=False).variant(
     "FerroLB reads metallb.io/allow-shared-ip, and not {annotation} of {service}",
-    Run(),
+    Offer(),
     severity=Severity.WARNING,
 )
 
@@ -87,7 +87,7 @@ LEFT_FINALIZER = Entry(
     Severity.WARNING,
     (Kind.SERVICE,),
     "remove the finalizer {finalizer} of a former load balancer, or {service} cannot be deleted",
-    (Run(),),
+    (Run(Harmless("its load balancer is gone")),),
     meaning="A Service has another load balancer's finalizer, which FerroLB never removes.",
     remedy="Remove it once that load balancer is off.",
 )

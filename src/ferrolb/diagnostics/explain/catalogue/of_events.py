@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Final
 
 from ferrolb.diagnostics.explain.catalogue import of_layer2
-from ferrolb.diagnostics.explain.catalogue.entry import Entry, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.entry import Entry, Kind, Look
 from ferrolb.diagnostics.report import Severity
 
 _DATED: Final = "{message} (event of {time})"
-_DESCRIBE: Final = (Run(),)
+_DESCRIBE: Final = (Look(),)
 STATUS_OVERWRITTEN = Entry(
     "StatusOverwritten",
     Severity.ERROR,
@@ -17,7 +17,7 @@ STATUS_OVERWRITTEN = Entry(
     "{message}",
     (
         ("give the Service to one load balancer by loadBalancerClass, or switch the other off"),
-        Run(),
+        Look(),
     ),
     meaning="Another program writes the Service's status or its pool annotation too.",
     remedy="[Give the Service to one of them](two-load-balancers.md).",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ferrolb.diagnostics.explain.catalogue.entry import Entry, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.entry import Entry, Harmless, Kind, Run
 from ferrolb.diagnostics.report import Severity
 
 ENDPOINT_ON_SILENT_NODE = Entry(
@@ -26,7 +26,7 @@ NEEDLESS_FAILOVER = Entry(
     (Kind.NODE,),
     "{node} was silent for {silent_s} s at {time}, longer than its failover time of "
     "{failover_s} s: its addresses moved needlessly, which broke connections",
-    (Run(),),
+    (Run(Harmless("addresses stay during a rollout of the speakers")),),
     meaning="In the last hour, a node returned within 10 s of falling silent, without a restart.",
     remedy="If such pauses are normal, raise [the failover time](failover.md#when-a-node-dies).",
     always_advises=True,
@@ -48,7 +48,7 @@ MAY_NOT_MARK_PODS = Entry(
     (Kind.SERVICE,),
     "dead endpoints of {service:some} would not be dropped: the controller lacks a RoleBinding in "
     "the namespace {namespace}",
-    (Run(),),
+    (Run(Harmless("the Service asks for it")),),
     meaning="A Service asks for `--drop-dead-endpoints`, but the controller has no rights there.",
     remedy="[Grant them](dead-endpoints.md#turn-it-on) in the Service's namespace.",
     always_advises=True,
@@ -90,7 +90,7 @@ POD_STAYS_MARKED = Entry(
     (Kind.SERVICE,),
     "the Pod {pod} gets no traffic: FerroLB marked it as not ready while {host} was silent, and "
     "the kubelet has not undone that",
-    (Run(cost="replaces the Pod"), "or restart the kubelet of {host}"),
+    (Run("this replaces the Pod"), "or restart the kubelet of {host}"),
     meaning="A node is back, but a Pod still has the mark of `--drop-dead-endpoints`.",
     remedy="Delete the Pod, or restart the node's kubelet.",
     impairs=True,

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Entry, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Entry, Harmless, Kind, Run
 from ferrolb.diagnostics.report import Severity
+
+SWITCHING: Final = Harmless("it is a step of the switch, and keeps what Services have now")
 
 TOO_OLD = Entry(
     "tooOld",
@@ -38,7 +40,7 @@ GOSSIP_KEY_DIFFERS = Entry(
         "{release} has another gossip key, so two nodes would answer for an address during "
         "the rollout; replace all speakers at once, with a short outage"
     ),
-    (Run(), "keep maxUnavailable at 100% only for the switch and for the way back"),
+    (Run(SWITCHING), "keep maxUnavailable at 100% only for the switch and for the way back"),
     meaning="FerroLB cannot gossip with MetalLB 0.13, or with that of OpenShift up to 4.15.",
     remedy="Replace all speakers at once.",
 )
@@ -96,7 +98,7 @@ SEVERAL_CONTROLLERS = Entry(
         "the controller has several replicas, and MetalLB's elect no leader: an address could "
         "be assigned twice"
     ),
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="MetalLB's controller has several replicas.",
     remedy="Scale it to one for the switch.",
 )
@@ -106,7 +108,7 @@ NO_ROLLOUT = Entry(
     Severity.WARNING,
     (),
     "with the strategy OnDelete, MetalLB's speakers run until their Pods are deleted",
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="The DaemonSet has the strategy `OnDelete`.",
     remedy="Use `RollingUpdate`, or delete the Pods.",
 )
@@ -119,7 +121,7 @@ MEMORY_LIMIT = Entry(
         "the {program} could be killed: its memory limit is {limit}, and FerroLB needs up to "
         "{needed}Mi"
     ),
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="A memory limit is below what FerroLB needs.",
     remedy="Raise it.",
 )
@@ -129,7 +131,7 @@ CPU_LIMIT = Entry(
     Severity.WARNING,
     (),
     "the {program} may start too slowly for its liveness probe: its CPU limit is below {needed}",
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="A CPU limit is below what FerroLB needs.",
     remedy="Raise it.",
 )
@@ -139,7 +141,7 @@ CPU_REQUEST = Entry(
     Severity.WARNING,
     (),
     "a failover to a busy node would be slow: the {program} requests less than {needed} of CPU",
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="The speaker requests too little CPU for a fast failover.",
     remedy="[Request more](migrating.md#swap-the-images).",
 )
@@ -176,7 +178,7 @@ WEBHOOK_NOT_SERVED = Entry(
         "FerroLB does not serve the webhook {name:short}, so the objects that it checks could "
         "not be applied"
     ),
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="FerroLB does not answer one of MetalLB's webhooks.",
     remedy="Set its `failurePolicy` to `Ignore`.",
 )
@@ -209,14 +211,14 @@ OPERATOR_BFD_PORTS_TAKEN = Entry(
     Severity.ERROR,
     (),
     "BFD would not start, because FRR's containers hold its ports",
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="FRR's containers occupy the BFD ports.",
     remedy="Remove them when you switch.",
 )
 BFD_PORTS_TAKEN = OPERATOR_BFD_PORTS_TAKEN.variant(
     OPERATOR_BFD_PORTS_TAKEN.text
     + "; do this last, as it removes them and also switches the speakers",
-    Run(),
+    Run(SWITCHING),
 )
 BFD_PORTS_STAY_TAKEN = OPERATOR_BFD_PORTS_TAKEN.variant(
     OPERATOR_BFD_PORTS_TAKEN.text,
@@ -245,7 +247,7 @@ PEER_FIELD_APPLIES = Entry(
         "{fields} of BGPPeer {peer:short} would take effect: the session restarts, and the "
         "router may refuse it"
     ),
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="A field that MetalLB does not pass to frr-k8s would take effect.",
     remedy="Remove it, or prepare the router.",
 )
@@ -258,7 +260,7 @@ HOLD_TIME_ZERO = Entry(
         "MetalLB before 0.14.9 reads the zero in the timers of BGPPeer {peer:short} as a hold time "
         "of 90 s; FerroLB switches the timer off, so the router would keep a dead node's routes"
     ),
-    (Run(),),
+    (Run(SWITCHING),),
     meaning=(
         "`holdTime: 0s` disables the timer, but meant 90 s before MetalLB 0.14.9. It is a warning "
         "if MetalLB's version is unknown."
@@ -271,7 +273,7 @@ HOLD_TIME_UNSET = Entry(
     Severity.ERROR,
     (Kind.PEER,),
     "BGPPeer {peer:short} has no holdTime, so its hold time would change from 90 s to {then} s",
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="Before MetalLB 0.14.9 and OpenShift 4.17, a missing `holdTime` always meant 90 s.",
     remedy="Write `holdTime: 90s`.",
 )
@@ -281,7 +283,7 @@ FAMILY_ENDS = Entry(
     Severity.ERROR,
     (Kind.PEER,),
     "BGPPeer {peer:short} would get no IPv{version} routes, because its CRD is newer than MetalLB",
-    (Run(),),
+    (Run(SWITCHING),),
     meaning=(
         "A session carries [both IP families](migrating.md#both-families-on-one-session) only by "
         "an older default. It is a warning while the older CRD keeps that default."
@@ -302,7 +304,7 @@ POOL_OPENS = Entry(
         "new Services would get addresses of the pool {pool:short} first; {release} uses it only "
         "on request, because its serviceAllocation has no namespaces or selectors"
     ),
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="A `serviceAllocation` without namespaces and selectors would select every Service.",
     remedy="Set `autoAssign: false`.",
 )
@@ -316,7 +318,7 @@ BFD_MINIMUM_TTL = Entry(
         "place of FRR, which ignores it: multihop BFD with {peer:some} stays down if packets "
         "arrive with a lower TTL"
     ),
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="A `minimumTtl` that FRR ignores would be enforced.",
     remedy="Remove it, or check the TTL.",
 )
@@ -328,7 +330,7 @@ OUTDATED_FRR_ROUTES = Entry(
     Severity.ERROR,
     (Kind.OBJECT,),
     _SAME + "the speaker would leave that router to frr-k8s, with outdated routes",
-    (Run(),),
+    (Run("this withdraws the routes that frr-k8s still announces by that object"),),
     meaning="An FRRConfiguration and a BGPPeer define the same neighbor.",
     remedy="Remove it from the FRRConfiguration, or make the settings match.",
 )
@@ -348,7 +350,7 @@ OLD_DEFINITION = Entry(
     Severity.WARNING,
     (),
     "MetalLB's CRD stays, and with it Kubernetes 1.37 rejects every new BGPPeer",
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="The BGPPeer CRD declares AS numbers as `int32`.",
     remedy="Patch it.",
 )
@@ -382,7 +384,7 @@ OLD_ANNOTATION = Entry(
     Severity.WARNING,
     (Kind.SERVICE,),
     "{service} has deprecated metallb.universe.tf annotations; they keep working",
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="A Service has `metallb.universe.tf` annotations, which keep working.",
     remedy="Rename them.",
 )

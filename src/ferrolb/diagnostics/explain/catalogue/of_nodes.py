@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from typing import Final
 
-from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Entry, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.entry import (
+    ByHand,
+    Entry,
+    Harmless,
+    Kind,
+    Look,
+    Offer,
+    Run,
+)
 from ferrolb.diagnostics.report import Severity
 
 _IGNORE_LABEL: Final = "or start {programs} with --ignore-exclude-lb"
@@ -20,14 +28,16 @@ EXCLUDED = Entry(
     meaning="The node has the label `node.kubernetes.io/exclude-from-external-load-balancers`.",
     remedy="Remove it from at least two nodes, or use `--ignore-exclude-lb`.",
 )
-ALL_EXCLUDED = EXCLUDED.variant(EXCLUDED.text, Run(), _IGNORE_LABEL)
+ALL_EXCLUDED = EXCLUDED.variant(
+    EXCLUDED.text, Run(Harmless("no node announces now")), _IGNORE_LABEL
+)
 
 NETWORK_UNAVAILABLE = Entry(
     "networkUnavailable",
     Severity.ERROR,
     (Kind.NODE,),
     "the condition NetworkUnavailable is true",
-    (Run(), "repair the CNI plugin on that node: it sets and clears the condition"),
+    (Look(), "repair the CNI plugin on that node: it sets and clears the condition"),
     meaning="The node has the condition `NetworkUnavailable`.",
     remedy="Repair the CNI plugin.",
 )
@@ -45,7 +55,10 @@ _SELECTORS: Final = "the nodeSelectors of {ref.kind} {ref.name:q} do not match"
 
 _BY_HAND: Final = ByHand("correct the nodeSelectors")
 ADD_NODE: Final = Run("this adds a node that the nodeSelectors leave out", _BY_HAND)
-ADD_ALL_NODES: Final = (Run(otherwise=_BY_HAND), "or label the nodes that were meant, at least two")
+ADD_ALL_NODES: Final = (
+    Run(Harmless("the object has no effect now"), _BY_HAND),
+    "or label the nodes that were meant, at least two",
+)
 
 NOT_SELECTED = Entry(
     "notSelected",
@@ -65,10 +78,7 @@ NO_LOCAL_ENDPOINT = Entry(
     Severity.ERROR,
     (Kind.SERVICE, Kind.NODE),
     "no ready Pod of the Service is there",
-    (
-        "run a Pod of the Service on a node that may announce",
-        Run("or give up the policy Local, so that Pods no longer see client addresses"),
-    ),
+    ("run a Pod of the Service on a node that may announce",),
     meaning="With `externalTrafficPolicy: Local`, only a node with a ready Pod announces.",
     remedy="Run Pods on nodes that may announce.",
 )
@@ -86,6 +96,7 @@ PODS_TERMINATING = NO_LOCAL_ENDPOINT.variant(
 NO_LOCAL_ENDPOINTS = NO_LOCAL_ENDPOINT.variant(
     "its externalTrafficPolicy is Local, and it has no Pod on a node that may announce",
     *NO_LOCAL_ENDPOINT.do,
+    Offer(),
 )
 
 IN_MAINTENANCE = Entry(
@@ -162,7 +173,7 @@ NOT_ANNOUNCED_YET = Entry(
     Severity.ERROR,
     (Kind.NODE,),
     "the elected node {node} does not report that it announces it",
-    (Run(), "if this lasts, read the log of the speaker on {node}"),
+    (Look(), "if this lasts, read the log of the speaker on {node}"),
     meaning="The expected node has not reported announcing the address.",
     remedy="If this lasts, read the speaker's log.",
     wants_logs=True,

@@ -5,7 +5,15 @@ from __future__ import annotations
 from typing import Final
 
 from ferrolb.diagnostics.explain.catalogue import of_services
-from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Entry, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.entry import (
+    ByHand,
+    Entry,
+    Harmless,
+    Kind,
+    Look,
+    Offer,
+    Run,
+)
 from ferrolb.diagnostics.report import Severity
 
 NO_POOLS = Entry(
@@ -20,7 +28,7 @@ NO_POOLS = Entry(
     remedy="Create one.",
 )
 
-_ADD_ADDRESSES: Final = (Run(), ByHand("{or}add addresses to the pool"))
+_ADD_ADDRESSES: Final = (Offer(), ByHand("{or}add addresses to the pool"))
 
 NO_FREE_ADDRESS = Entry(
     "noFreeAddress",
@@ -41,6 +49,11 @@ NOT_SHARED = NO_FREE_ADDRESS.variant(
     *_ADD_ADDRESSES,
 )
 NOT_SHARED_ACROSS_PODS = NOT_SHARED.variant(NOT_SHARED.text, *_ADD_ADDRESSES)
+FULL_BESIDE_SAME_PODS = NO_FREE_ADDRESS.variant(
+    "pool {pool:q} is full, and a Service with the same Pods could share its address, with a "
+    "common key in allow-shared-ip",
+    *_ADD_ADDRESSES,
+)
 ALL_EXCLUDED = NO_FREE_ADDRESS.variant(
     "in pool {pool:q}, {why}", ByHand("correct ferrolb.io/exclude")
 )
@@ -75,7 +88,7 @@ NOT_AUTO_ASSIGN = Entry(
     Severity.ERROR,
     (Kind.POOL,),
     "there are only pools with autoAssign: false, and it names none",
-    (Run(), ByHand("{or}set autoAssign")),
+    (Offer(), ByHand("{or}set autoAssign")),
     meaning="The pools are only for Services that name them.",
     remedy="Set `metallb.io/address-pool`.",
 )
@@ -113,11 +126,11 @@ RESERVED_FOR_MISSING = RESERVED.variant(
 )
 RESERVED_FOR_LABELS = RESERVED.variant(
     "pool {pool:q} wants a label that the Service lacks: {selectors:qsome}",
-    Run(),
+    Offer(),
     ByHand("{or}change the serviceSelectors"),
 )
 
-_BY_RULE: Final = (Run(), ByHand("{or}change the annotation of the pool"))
+_BY_RULE: Final = (Offer(), ByHand("{or}change the annotation of the pool"))
 
 POOL_RETIRED = Entry(
     "poolRetired",
@@ -193,7 +206,7 @@ POOL_INVALID = Entry(
     Severity.ERROR,
     (Kind.POOL,),
     "pool {pool:q} is invalid: {why}",
-    (Run(otherwise=ByHand("correct {path}")),),
+    (Offer(otherwise=ByHand("correct {path}")),),
     meaning="A pool has an error, or overlaps another.",
     remedy="Correct the named field.",
 )
@@ -236,7 +249,7 @@ EARLIER_IN_FORCE = INVALID.variant(
     "{ref.kind} {ref.name:q} is invalid, and its last valid version is in force: {why}",
     ByHand("correct {path}"),
 )
-SPEAKER_REJECTS = INVALID.variant("the speaker reports: {message}", Run(), concerns=(Kind.NODE,))
+SPEAKER_REJECTS = INVALID.variant("the speaker reports: {message}", Look(), concerns=(Kind.NODE,))
 CONTROLLER_REJECTS = INVALID.variant(
     "the controller reports: {message}", concerns=(Kind.CONTROLLER,)
 )
@@ -275,7 +288,7 @@ WRONG_NAMESPACE = Entry(
         "{ref.kind} {ref.name:q} is in the wrong namespace, {ref.namespace:q}; only "
         "{namespace:q} is read"
     ),
-    (Run(), "then delete the unused objects in {ref.namespace}"),
+    (Offer(), "then delete the unused objects in {ref.namespace}"),
     meaning="An object is in a namespace that no installation reads.",
     remedy="Create it in the installation's namespace.",
 )
@@ -285,7 +298,7 @@ NO_ADVERTISEMENT = Entry(
     Severity.ERROR,
     (Kind.POOL,),
     "no advertisement selects pool {pool:q}: there is no {kind}",
-    (Run(),),
+    (Offer(),),
     meaning="No advertisement selects the pool.",
     remedy="Create an L2Advertisement or a BGPAdvertisement.",
 )
@@ -294,7 +307,7 @@ NO_PROTOCOL = NO_ADVERTISEMENT.variant(
     "create an L2Advertisement or a BGPAdvertisement for the pool {pool}",
 )
 OTHER_POOL_ADVERTISED = NO_ADVERTISEMENT.variant(
-    "no advertisement selects pool {pool:q}: {kind} {name:q} selects another pool", Run()
+    "no advertisement selects pool {pool:q}: {kind} {name:q} selects another pool", Offer()
 )
 
 SERVICE_NOT_SELECTED = Entry(
@@ -305,7 +318,7 @@ SERVICE_NOT_SELECTED = Entry(
         "the serviceSelectors of {ref.kind} {ref.name:q} want a label that the Service lacks: "
         "{selectors:qsome}"
     ),
-    (Run(otherwise=ByHand("change the serviceSelectors")),),
+    (Offer(otherwise=ByHand("change the serviceSelectors")),),
     meaning="The pool's advertisements select other Services.",
     remedy="Label the Service.",
 )
@@ -331,7 +344,7 @@ NOT_ON_LAYER2 = Entry(
         "pool {pool:q} lies in the nodes' subnet {subnet} and has no L2Advertisement: hosts "
         "of that subnet do not use the router, and get no answer"
     ),
-    (Run(),),
+    (Run(Harmless("its addresses belong to that subnet")),),
     meaning=(
         "The pool is in the nodes' subnet, but uses only BGP. Hosts in that subnet cannot reach it."
     ),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ferrolb.diagnostics.explain.catalogue.entry import Entry, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.entry import Entry, Harmless, Kind, Look, Run
 from ferrolb.diagnostics.report import Severity
 
 NOT_INSTALLED = Entry(
@@ -12,7 +12,7 @@ NOT_INSTALLED = Entry(
     Severity.ERROR,
     (Kind.CONTROLLER,),
     "neither FerroLB nor MetalLB runs in {namespace:q}",
-    (Run(),),
+    (Look(),),
     meaning="The programs or their CustomResourceDefinitions are missing.",
     remedy="[Install FerroLB](install.md), or name its namespace.",
 )
@@ -29,26 +29,27 @@ CONTROLLER_STOPPED = Entry(
     Severity.ERROR,
     (Kind.CONTROLLER,),
     "the controller is not running ({why})",
-    (Run(),),
+    (Look(),),
     meaning="No controller is ready. Addresses stay, and new Services get none.",
     remedy="Check the Pod's status, events and log.",
     wants_logs=True,
 )
-CONTROLLER_NOT_READY = CONTROLLER_STOPPED.variant("the controller is not ready", Run())
+CONTROLLER_NOT_READY = CONTROLLER_STOPPED.variant("the controller is not ready", Look())
 CONTROLLER_KEPT_OFF = CONTROLLER_STOPPED.variant(
     "the controller is not running (every node has the control-plane taint)",
-    Run(),
+    Run(Harmless("Services keep their Pods and nodes")),
     "{or}add a worker, or give the controller a toleration (in the chart: controller.tolerations)",
     wants_logs=False,
 )
 CONTROLLER_SCALED_DOWN = CONTROLLER_STOPPED.variant(
-    "the controller is not running (it is scaled to 0)", Run()
+    "the controller is not running (it is scaled to 0)",
+    Run(Harmless("it only starts the controller")),
 )
 CONTROLLER_WITHOUT_POD = CONTROLLER_STOPPED.variant(
-    "the controller is not running (it has no Pod{rejection})", Run()
+    "the controller is not running (it has no Pod{rejection})", Look()
 )
 LEASE_NOT_RENEWED = CONTROLLER_STOPPED.variant(
-    "the controller is not running (its Lease is not renewed)", Run(), "start the controller"
+    "the controller is not running (its Lease is not renewed)", Look(), "start the controller"
 )
 
 NO_LEADER = Entry(
@@ -56,7 +57,7 @@ NO_LEADER = Entry(
     Severity.WARNING,
     (Kind.CONTROLLER,),
     "no controller holds the Lease; if this lasts, new Services get no address",
-    (Run(),),
+    (Look(),),
     meaning="No controller holds the Lease. The Lease may be obsolete if you disabled leader "
     "election.",
     remedy="If this lasts, read the controllers' logs.",
@@ -67,24 +68,24 @@ SPEAKER_STOPPED = Entry(
     Severity.ERROR,
     (Kind.NODE,),
     "the speaker is not running ({why})",
-    (Run(),),
+    (Look(),),
     meaning="The node has no ready speaker.",
     remedy="Check the Pod's status, events and log.",
     wants_logs=True,
 )
 SPEAKER_SILENT = SPEAKER_STOPPED.variant(
-    "the speaker is not running (it has gone silent)", Run(), wants_logs=False
+    "the speaker is not running (it has gone silent)", Look(), wants_logs=False
 )
 NODE_DOWN = SPEAKER_STOPPED.variant(
     "the node does not respond, so its speaker is gone too",
     "check its power, network and kubelet",
-    Run(),
+    Look(),
     wants_logs=False,
 )
-SPEAKER_NOT_READY = SPEAKER_STOPPED.variant("the speaker is not ready", Run())
+SPEAKER_NOT_READY = SPEAKER_STOPPED.variant("the speaker is not ready", Look())
 SPEAKER_WITHOUT_POD = SPEAKER_STOPPED.variant(
     "the speaker is not running (it has no Pod{rejection})",
-    Run(),
+    Look(),
     "check its nodeSelector and tolerations, and that Pod Security admits it",
 )
 SPEAKERS_NOT_INSTALLED = SPEAKER_STOPPED.variant(
@@ -129,6 +130,7 @@ CONTROLLER_REMARK = SPEAKER_REMARK.variant(
     "the controller reports: {message}", concerns=(Kind.CONTROLLER,)
 )
 
+_GRANTS: Final = Harmless("it grants only what the program needs")
 _ADD_RULE: Final = "add that rule, or apply the manifest of the installation again"
 
 CONTROLLER_LACKS_RIGHT = Entry(
@@ -145,11 +147,11 @@ SPEAKER_LACKS_RIGHT = CONTROLLER_LACKS_RIGHT.variant(
 )
 MAY_NOT_WRITE_STATUS = CONTROLLER_LACKS_RIGHT.variant(
     "the controller may not write the status of Services",
-    Run(otherwise="add that rule to the ClusterRole of the controller"),
+    Run(_GRANTS, "add that rule to the ClusterRole of the controller"),
 )
 WOULD_LACK_RIGHT = CONTROLLER_LACKS_RIGHT.variant(
     "the {program} would never be ready: it may not watch {resource}",
-    Run(),
+    Run(_GRANTS),
     "on OpenShift 4.12 and 4.13, apply the output of ferrolb migrate additions instead",
 )
 
@@ -171,7 +173,7 @@ SETTINGS_DIFFER = Entry(
         "on {nodes:some} --lb-class or --ignore-exclude-lb differs from the other speakers, "
         "so they may elect different nodes"
     ),
-    (Run(), "complete the rollout"),
+    (Look(), "complete the rollout"),
     meaning="The speakers have different flags.",
     remedy="Complete the rollout.",
 )
@@ -198,7 +200,7 @@ WEBHOOK_WITHOUT_SERVICE = Entry(
 )
 WEBHOOK_WITHOUT_ENDPOINT = WEBHOOK_WITHOUT_SERVICE.variant(
     _WEBHOOK + " has no ready endpoint",
-    Run(),
+    Look(),
     "make it select a ready Pod of the controller",
     _AGAIN,
 )
@@ -208,5 +210,7 @@ WEBHOOK_DISABLED = WEBHOOK_WITHOUT_SERVICE.variant(
     *WEBHOOK_WITHOUT_SERVICE.do[1:],
 )
 WEBHOOK_WITHOUT_CONTROLLER = WEBHOOK_WITHOUT_SERVICE.variant(
-    WEBHOOK_WITHOUT_ENDPOINT.text, Run(), _AGAIN
+    WEBHOOK_WITHOUT_ENDPOINT.text,
+    Run(Harmless("these are the lines of the controller's own finding")),
+    _AGAIN,
 )

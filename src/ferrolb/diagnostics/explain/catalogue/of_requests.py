@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ferrolb.diagnostics.explain.catalogue.entry import Entry, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.entry import Entry, Kind, Look
 from ferrolb.diagnostics.explain.catalogue.of_services import NOT_CONNECTED
 from ferrolb.diagnostics.report import Severity
 
@@ -75,7 +75,7 @@ REFUSED = NOT_CONNECTED.variant(
 INTERMITTENT = NOT_CONNECTED.variant(
     "from here {result}. Likely causes: one of its Pods, the way to that Pod, or a rate limit",
     "list the endpoints, and connect to each from {node:some}",
-    Run(),
+    Look(),
 )
 STALLED = NOT_CONNECTED.variant(
     NOT_CONNECTED.text,

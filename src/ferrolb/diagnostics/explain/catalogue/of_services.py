@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Entry, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Entry, Kind, Look, Offer, Run
 from ferrolb.diagnostics.report import Severity
 
 NOT_LOAD_BALANCER = Entry(
@@ -79,7 +79,7 @@ ONE_CLUSTER_IP = Entry(
     remedy="Provide both families, or use `PreferDualStack`.",
 )
 
-_OTHER_ADDRESS: Final = (Run(), "{or}correct the requested address")
+_OTHER_ADDRESS: Final = (Offer(), "{or}correct the requested address")
 
 BAD_REQUEST = Entry(
     "badRequest",
@@ -123,7 +123,7 @@ NO_SUITABLE_POOL = Entry(
     remedy="Add a pool, or request one by name.",
 )
 
-_ADD_ADDRESS: Final = (Run(), "{or}keep the request, and add that address to a pool")
+_ADD_ADDRESS: Final = (Offer(), "{or}keep the request, and add that address to a pool")
 
 NOT_IN_POOL = Entry(
     "notInPool",
@@ -140,14 +140,14 @@ ADDRESS_BUGGY = NOT_IN_POOL.variant(
     "avoidBuggyIPs of pool {pool:q} leaves it out", concerns=(Kind.POOL,), severity=Severity.OK
 )
 
-_ANOTHER: Final = (Run(), "{or}request another address")
+_ANOTHER: Final = (Offer(), "{or}request another address")
 
 ADDRESS_EXCLUDED = Entry(
     "addressExcluded",
     Severity.ERROR,
     (Kind.SERVICE,),
     "{why}",
-    _ANOTHER,
+    ("if no other host has the address, take it out of ferrolb.io/exclude", *_ANOTHER),
     meaning="`ferrolb.io/exclude` covers the requested address, or the whole pool.",
     remedy="Request another address, or take it out of the annotation.",
 )
@@ -160,7 +160,7 @@ ADDRESS_RESERVED = Entry(
     Severity.ERROR,
     (Kind.SERVICE,),
     "{why}",
-    _ANOTHER,
+    ("if the address is meant for this Service, name it in ferrolb.io/reserve", *_ANOTHER),
     meaning="`ferrolb.io/reserve` of the pool keeps the address for another Service.",
     remedy="Request another address, or name this Service in the annotation.",
 )
@@ -175,7 +175,7 @@ ADDRESS_IN_USE = Entry(
     "{why}",
     _ANOTHER,
     meaning="A node, a host or another Service has the address.",
-    remedy="Request another address.",
+    remedy="Move a Service that has it only by chance, share it, or request another address.",
 )
 RESERVATION_REFUSED = ADDRESS_IN_USE.variant(
     "pool {pool:q} reserves {ips:some} for it, but {why}",
@@ -206,14 +206,18 @@ SHARING_REFUSED = Entry(
 )
 
 _HELD: Final = "{ip}, which it asks for, belongs to {holder}, and "
+_GET_IT: Final = ("{hint}", *_ANOTHER)
 KEYS_DIFFER = SHARING_REFUSED.variant(
-    _HELD + "their annotations allow-shared-ip do not let them share it", *_ANOTHER
+    _HELD + "their annotations allow-shared-ip do not let them share it", *_GET_IT
+)
+ONLY_KEY_MISSING = SHARING_REFUSED.variant(
+    _HELD + "to share it they lack only a common key in the annotation allow-shared-ip", *_GET_IT
 )
 SELECTORS_DIFFER = SHARING_REFUSED.variant(
-    _HELD + "with policy Local and different selectors they cannot share it", *_ANOTHER
+    _HELD + "with policy Local and different selectors they cannot share it", *_GET_IT
 )
 POLICIES_DIFFER = SHARING_REFUSED.variant(
-    _HELD + "only one of them has externalTrafficPolicy Local", *_ANOTHER
+    _HELD + "only one of them has externalTrafficPolicy Local", *_GET_IT
 )
 
 ONE_FAMILY = Entry(
@@ -259,8 +263,16 @@ NOT_SHARING = Entry(
     Severity.OK,
     (Kind.SERVICE,),
     "{other} has the same sharing key, but {ips:some}: {why}",
-    meaning="Two Services with one sharing key have different addresses.",
-    remedy="If they are meant to share, request the same address on both.",
+    meaning="Two Services with one sharing key, or with the same Pods, have different addresses.",
+    remedy="If they are meant to share, give both the same key, and request the same address.",
+)
+PAIR_APART = NOT_SHARING.variant(
+    "{other} has the same sharing key, but {ips:some}: each got the first available address, or "
+    "kept its own; to share, request one on both"
+)
+PAIR_WITHOUT_KEY = NOT_SHARING.variant(
+    "{other} has the same Pods and other ports, but {ips:some}; to share, give both one key in "
+    "metallb.io/allow-shared-ip, and request one address"
 )
 
 PORT_IN_USE = Entry(
@@ -270,17 +282,17 @@ PORT_IN_USE = Entry(
     "{why}",
     _ANOTHER,
     meaning="Another Service uses the same port of the address.",
-    remedy="Use another port or address.",
+    remedy="Move or delete the other Service, or use another port or address.",
 )
 
-PORT_IN_COMMON = PORT_IN_USE.variant(_HELD + "they have port {port} in common", *_ANOTHER)
+PORT_IN_COMMON = PORT_IN_USE.variant(_HELD + "they have port {port} in common", *_GET_IT)
 
 POOL_NOT_FOUND = Entry(
     "poolNotFound",
     Severity.WARNING,
     (Kind.SERVICE,),
     "the pool name {name:short} is misspelt, or that pool does not exist; {hint}",
-    (Run(),),
+    (Offer(),),
     meaning="The requested pool does not exist, so the request is ignored.",
     remedy="Correct `metallb.io/address-pool`.",
 )
@@ -290,8 +302,11 @@ ANNOTATION_IGNORED = Entry(
     Severity.WARNING,
     (Kind.SERVICE,),
     "{message}",
-    (Run(),),
-    meaning="An annotation is misspelt, contradicts another, or was written as a label.",
+    (Offer(ByHand("correct the metadata")),),
+    meaning=(
+        "An annotation is misspelt, contradicts another, or was written as a label. Or a pool is "
+        "named in `ip-allocated-from-pool`, which requests nothing."
+    ),
     remedy="Correct it.",
 )
 
@@ -300,14 +315,14 @@ NOT_ASSIGNED_YET = Entry(
     Severity.ERROR,
     (Kind.CONTROLLER,),
     ("pool {pool:q} has one for it; if this lasts, the controller is not running or may not write"),
-    (Run(), "read the log of the controller"),
+    (Look(), "read the log of the controller"),
     meaning="The controller has not assigned the expected address yet.",
     remedy="If this lasts, read the controller's log.",
     wants_logs=True,
 )
 ASSIGNMENT_FAILS = NOT_ASSIGNED_YET.variant(
     "pool {pool:q} has one for it, and the controller logged: {logged}",
-    Run(),
+    Look(),
     "read the log of the controller",
 )
 NOT_REASSIGNED_YET = NOT_ASSIGNED_YET.variant("it should get another address, from pool {pool:q}")
@@ -339,12 +354,12 @@ NO_ENDPOINT = Entry(
         "it has no ready endpoint, so no node announces it: no ready Pod matches its selector "
         "{selector:q}"
     ),
-    (Run(), "correct the selector of the Service, or make its Pods ready"),
+    (Look(), "correct the selector of the Service, or make its Pods ready"),
     meaning="No Pod of the Service is ready. For `status` this is a warning.",
     remedy="Correct the selector, or make the Pods ready.",
 )
 NO_READY_POD = NO_ENDPOINT.variant(
-    "it has no ready endpoint, so no node announces it: its Pod {pod} is not ready{why}", Run()
+    "it has no ready endpoint, so no node announces it: its Pod {pod} is not ready{why}", Look()
 )
 NO_SELECTOR = NO_ENDPOINT.variant(
     "it has no ready endpoint, so no node announces it: it has no selector", *NO_ENDPOINT.do
@@ -436,7 +451,7 @@ TARGET_PORT_NOT_DECLARED = Entry(
     (_CORRECT_TARGET,),
     meaning=(
         "The Pods declare ports, but not `targetPort`. The Service is in doubt until that port "
-        "answers a probe. It is a warning if `--connect` fails."
+        "answers a probe. It is a warning if `--connect` fails. A Gateway's Service is exempt."
     ),
     remedy="Set `targetPort`; without it, the Service's own port number is used.",
     is_suspect=True,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Entry, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.of_migration import SWITCHING
 from ferrolb.diagnostics.report import Severity
 
 CONFIGURATION_DELETED = Entry(
@@ -50,7 +51,7 @@ LOCAL_PREF_CHANGES = Entry(
         "from {now} to {then}, as MetalLB's native mode sends 0: one node would draw all traffic "
         "during the rollout, and routers may prefer other nodes after it"
     ),
-    (Run(),),
+    (Run(SWITCHING),),
     meaning="A route's local preference, MED or AS path would change.",
     remedy="Set `localPref`. Do without the annotations that only FerroLB reads.",
 )

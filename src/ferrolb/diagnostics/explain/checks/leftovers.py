@@ -12,7 +12,7 @@ from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Finding, of_cluster
 from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.checks.cluster import running_load_balancer
-from ferrolb.diagnostics.explain.edits import Edit
+from ferrolb.diagnostics.explain.edits import Edit, offer
 from ferrolb.model import (
     ADDRESSES_ANNOTATION,
     OTHER_FINALIZERS,
@@ -45,14 +45,14 @@ def _leftovers(decisions: Decisions) -> Iterator[Finding | None]:
     sharers = set()
     for ip, group in _groups_sharing_without_key(services if is_installed else pooled):
         sharers |= {service.key for service in group}
-        yield _give_key(ip, group)
+        yield _give_key(decisions, ip, group)
     is_other_gone = running_load_balancer(decisions) is None
     for service in services:
         for name, value in service.other_annotations:
             if name in OTHER_REQUESTS:
                 yield _request(decisions, service, name=name, value=value)
             elif name in OTHER_SHARING_KEYS and service.key not in sharers:
-                yield _sharing_key(service, name=name, value=value)
+                yield _sharing_key(decisions, service, name=name, value=value)
         for name in service.finalizers:
             if is_other_gone and name in OTHER_FINALIZERS:
                 fix = kubectl.remove_finalizer(kubectl.ref_of(service), name)
@@ -88,7 +88,7 @@ def _groups_sharing_without_key(
             yield ip, group
 
 
-def _give_key(ip: IPAddress, group: Sequence[Service]) -> Finding:
+def _give_key(decisions: Decisions, ip: IPAddress, group: Sequence[Service]) -> Finding:
     key = max(service.annotation(Annotation.ALLOW_SHARED_IP) for service in group) or str(ip)
     if len({service.key.namespace for service in group}) > 1:
         key = str(ip)  # one team's key would open its other addresses to the other team
@@ -96,17 +96,20 @@ def _give_key(ip: IPAddress, group: Sequence[Service]) -> Finding:
     return of_cluster.SHARED_WITHOUT_KEY(
         service=[service.key for service in group],
         ip=ip,
-        fix=[line for edit in edits for line in edit.lines],
+        fix=offer(decisions, *edits),
     )
 
 
-def _sharing_key(service: Service, *, name: str, value: str) -> Finding | None:
+def _sharing_key(
+    decisions: Decisions, service: Service, *, name: str, value: str
+) -> Finding | None:
     if not value or service.annotation(Annotation.ALLOW_SHARED_IP):
         return None
     # Cilium's keys hold within a namespace, and ours in the whole cluster
     key = f"{service.key.namespace}/{value}" if "cilium" in name else value
     edit = Edit(service).annotated(Annotation.ALLOW_SHARED_IP, key)
-    return of_cluster.LEFT_SHARING_KEY(service=service.key, annotation=name, fix=edit.lines)
+    fix = offer(decisions, edit)
+    return of_cluster.LEFT_SHARING_KEY(service=service.key, annotation=name, fix=fix)
 
 
 def _request(decisions: Decisions, service: Service, *, name: str, value: str) -> Finding | None:
@@ -124,8 +127,7 @@ def _request(decisions: Decisions, service: Service, *, name: str, value: str) -
     is_several = family_of(ips) == Family.UNKNOWN
     instead = ADDRESSES_ANNOTATION if is_several else Annotation.LOAD_BALANCER_IPS.stable
     listed = ",".join(map(str, ips))
-    annotate = kubectl.set_metadata("annotate", kubectl.ref_of(service), {instead: listed})
-    edit = Edit(service, (*Edit(service).without_field().do, annotate))
+    edit = Edit(service, is_respelling=True).without_field().with_annotations({instead: listed})
     is_met = {*ips} <= {*service.addresses_in_status}
     if decisions.view.index.pool_of(ips) is None:
         edit = edit.costing(f"needs one pool with {listed}")
@@ -133,7 +135,7 @@ def _request(decisions: Decisions, service: Service, *, name: str, value: str) -
         service=service.key,
         annotation=name,
         instead=instead,
-        fix=(edit if is_met else edit.careful()).lines,
+        fix=offer(decisions, edit if is_met else edit.careful()),
     )
 
 

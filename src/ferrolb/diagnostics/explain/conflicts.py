@@ -1,0 +1,258 @@
+"""Why another Service keeps a Service from an address, and how it can still get it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.announce import addresses_of
+from ferrolb.decisions.assign import Outcome, address_request_of
+from ferrolb.decisions.ipam import claim_of
+from ferrolb.diagnostics.explain import kubectl
+from ferrolb.diagnostics.explain.catalogue import Entry, Finding, of_services
+from ferrolb.diagnostics.explain.edits import Edit, first_working, priced, usual_edits
+from ferrolb.diagnostics.explain.remedy import Remedy
+from ferrolb.diagnostics.explain.trial import Trial
+from ferrolb.diagnostics.report import Cause, name_some
+from ferrolb.model import OTHER_PODS_ANNOTATION, Annotation, Endpoints, Reason, Service
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ferrolb.diagnostics.snapshot import Decisions
+    from ferrolb.model import IPAddress, ServiceKey
+
+_TAKEN: Final = {
+    Reason.ADDRESS_IN_USE: of_services.ADDRESS_IN_USE,
+    Reason.SHARING_REFUSED: of_services.SHARING_REFUSED,
+    Reason.PORT_IN_USE: of_services.PORT_IN_USE,
+}
+
+_MAX_PARTNERS: Final = 5
+"""The most Services whose addresses a remedy tries to share; each costs up to three trials."""
+
+_MAX_CONCERNED: Final = 20
+"""The most other Services whose endpoints are read to judge a remedy; each costs a request."""
+
+
+def concerned_services(decisions: Decisions, service: Service) -> list[ServiceKey]:
+    """Return the other Services whose endpoints decide which remedy a Service is offered."""
+    ips = [*addresses_of(service), *address_request_of(service, decisions.pools.pools).ips]
+    if not ips:
+        ips = [ip for partner in _partners(decisions, service) for ip in addresses_of(partner)]
+    others = (holder.key for holder in decisions.holders_of(ips) if holder.key != service.key)
+    return [*islice(others, _MAX_CONCERNED)]
+
+
+def taken(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
+    """Return why the Service may not share the requested address with its holders."""
+    reason = outcome.verdict.reason
+    ips = address_request_of(service, decisions.pools.pools).ips
+    why = outcome.verdict.cause or outcome.verdict.explanation
+    holders = [holder for holder in decisions.holders_of(ips) if holder.key != service.key]
+    terms = claim_of(service).terms
+    rivals = [holder for holder in holders if terms.conflicts_with(claim_of(holder).terms)]
+    if not rivals or any(holder.is_being_deleted for holder in holders):
+        fix = first_working(decisions, usual_edits(decisions, service))
+        return _TAKEN[reason](service=service.key, why=why, fix=fix)
+    other = max(rivals, key=lambda rival: len(set(rival.ports) & set(service.ports)))
+    fix = _way_to_address(decisions, service, holders=holders, rivals=rivals)
+    return _obstacle(service, other).under(_TAKEN[reason])(
+        service=service.key,
+        ip=next(ip for ip in other.addresses_in_status if ip in ips),
+        holder=other.key,
+        port=min(set(other.ports) & set(service.ports), default=None),
+        hint="" if fix else _hint(decisions, service, other),
+        fix=fix or first_working(decisions, usual_edits(decisions, service)),
+        causes=[Cause("", why, reason)],
+    )
+
+
+def share_in_pool(decisions: Decisions, service: Service, *, pool: str) -> Remedy:
+    """Return how a Service can join one that has its key or its Pods, in a full pool."""
+    for partner in _partners(decisions, service):
+        ips = addresses_of(partner)
+        if decisions.view.index.pool_of(ips) != pool:
+            continue
+        if remedy := _share(decisions, service, decisions.holders_of(ips), joined=ips):
+            return remedy
+    return Remedy()
+
+
+def _partners(decisions: Decisions, service: Service) -> list[Service]:
+    """Return the Services of its namespace that a Service is probably meant to share with."""
+    with_key = decisions.by_sharing_key.get(service.annotation(Annotation.ALLOW_SHARED_IP), ())
+    partners = (
+        other
+        for other in (*with_key, *decisions.with_pods_of(service))
+        if other.key.namespace == service.key.namespace and not _has_common_port(service, [other])
+    )
+    return [*islice(partners, _MAX_PARTNERS)]
+
+
+def _obstacle(service: Service, other: Service) -> Entry:
+    own, others = claim_of(service).terms, claim_of(other).terms
+    if _has_common_port(service, [other]):
+        return of_services.PORT_IN_COMMON
+    if own.sharing and own.sharing == others.sharing:
+        is_local = own.backend and others.backend
+        return of_services.SELECTORS_DIFFER if is_local else of_services.POLICIES_DIFFER
+    return of_services.ONLY_KEY_MISSING if own.suits_pods_of(others) else of_services.KEYS_DIFFER
+
+
+def _way_to_address(
+    decisions: Decisions, service: Service, *, holders: Sequence[Service], rivals: Sequence[Service]
+) -> Remedy:
+    """Return the mildest remedy that gets a Service the address which it requests."""
+    key = service.annotation(Annotation.ALLOW_SHARED_IP)
+    is_invited = all(
+        holder.key.namespace == service.key.namespace
+        or (key and key == holder.annotation(Annotation.ALLOW_SHARED_IP))
+        for holder in holders
+    )
+    if is_invited and (remedy := _share(decisions, service, holders)):
+        return remedy
+    return _move(decisions, service, rivals) or _delete_copy(decisions, service, rivals)
+
+
+def _hint(decisions: Decisions, service: Service, other: Service) -> str:
+    """Return how a Service could get its address, where no command can be offered."""
+    if not _has_asked(decisions, other, service):
+        return (
+            f"{other.key} has not asked for it: add an address to its pool, and request that there"
+        )
+    if _has_common_port(service, [other]):
+        return f"if {other.key} is a forgotten copy, delete it. To share with it, use other ports"
+    if other.key.namespace == service.key.namespace:
+        return ""
+    names = service.annotation_name(Annotation.ALLOW_SHARED_IP)
+    if not claim_of(service).terms.suits_pods_of(claim_of(other).terms):
+        names += ", and on externalTrafficPolicy Cluster"
+    return f"to share it, agree with the owner of {other.key} on one value of {names}"
+
+
+def _share(
+    decisions: Decisions,
+    service: Service,
+    holders: Sequence[Service],
+    *,
+    joined: Sequence[IPAddress] = (),
+) -> Remedy:
+    """Return the mildest edits with which a Service joins these holders, and all of them answer."""
+    if _has_common_port(service, holders):
+        return Remedy()
+    for edits in _ways_to_share(service, holders):
+        trial = Trial(decisions, [edit.service for edit in edits], joined=joined)
+        if _is_sound(decisions, trial, joined or address_request_of(service).ips):
+            return priced(decisions, edits, trial)
+    return Remedy()
+
+
+def _ways_to_share(service: Service, holders: Sequence[Service]) -> Iterator[list[Edit]]:
+    """Yield edits that give all one key, and the policy Cluster to more and more of them."""
+    own = service.annotation(Annotation.ALLOW_SHARED_IP)
+    keys = {holder.key: holder.annotation(Annotation.ALLOW_SHARED_IP) for holder in holders}
+    # another namespace's key must not be shown
+    if any(key != own for name, key in keys.items() if name.namespace != service.key.namespace):
+        return
+    key = max(keys.values()) or own or holders[0].key.name
+    mine = Edit(service).annotated(Annotation.ALLOW_SHARED_IP, key)
+    theirs = [_with_key(holder, key) for holder in holders]
+    yield _opted_in([mine, *theirs])
+    yield _opted_in([mine.without_local(), *theirs])
+    if len(theirs) == 1:  # several would stop sharing between the commands
+        yield [mine.without_local(), theirs[0].without_local()]
+
+
+def _with_key(holder: Service, key: str) -> Edit:
+    if holder.annotation(Annotation.ALLOW_SHARED_IP) == key:
+        return Edit(holder)
+    edit = Edit(holder).annotated(Annotation.ALLOW_SHARED_IP, key)
+    return edit.costing(f"makes {holder.key} share its address")
+
+
+def _opted_in(edits: list[Edit]) -> list[Edit]:
+    """Add `share-with-other-pods` to all, if their policies or selectors need it."""
+    own, *others = (claim_of(edit.service).terms for edit in edits)
+    if all(map(own.suits_pods_of, others)):
+        return edits
+    first, *rest = (
+        edit
+        if edit.service.shares_with_other_pods
+        else edit.with_annotations({OTHER_PODS_ANNOTATION: "true"})
+        for edit in edits
+    )
+    return [first.costing("limits the address to nodes with Pods of every Local Service"), *rest]
+
+
+def _is_sound(decisions: Decisions, trial: Trial, ips: Sequence[IPAddress]) -> bool:
+    """Return whether the first Service of a trial gets to share the addresses, at nobody's cost."""
+    newcomer, *holders = trial.after.values()
+    if trial.moved or trial.cut_off or set(ips).isdisjoint(addresses_of(newcomer)):
+        return False
+    selectors = {service.selector for service in trial.after.values() if service.is_local}
+    if len(selectors) > 1:  # only running Pods show that a node serves them all
+        return trial.answering == trial.after.keys()
+    has_pods = decisions.snapshot.endpoints.get(newcomer.key, Endpoints()).has_usable
+    has_other_fault = not has_pods or trial.answering.isdisjoint(each.key for each in holders)
+    return newcomer.key in trial.answering or has_other_fault
+
+
+def _move(decisions: Decisions, service: Service, rivals: Sequence[Service]) -> Remedy:
+    """Return the edits that move rivals to free addresses, if they have theirs only by chance."""
+    if not decisions.snapshot.has_all_services:
+        return Remedy()
+    wanted = address_request_of(service, decisions.pools.pools).ips
+    edits = [Edit(service)]
+    for rival in rivals:
+        free = {ip.version: ip for ip in _free_addresses(decisions, rival)}
+        held = addresses_of(rival)
+        if _has_asked(decisions, rival, service) or any(ip.version not in free for ip in held):
+            return Remedy()
+        ips = [free[ip.version] if ip in wanted else ip for ip in held]
+        edits.append(Edit(rival).requesting(ips))
+    trial = Trial(decisions, [edit.service for edit in edits])
+    has_all = all(trial.after[rival.key].ingress for rival in rivals)
+    if (
+        not has_all
+        or trial.cut_off
+        or set(wanted).isdisjoint(addresses_of(trial.after[service.key]))
+    ):
+        return Remedy()
+    return priced(decisions, edits, trial)
+
+
+def _free_addresses(decisions: Decisions, holder: Service) -> tuple[IPAddress, ...]:
+    """Return the addresses that a Service would get in its own pool, if it shared none."""
+    pool = decisions.view.index.pool_of(addresses_of(holder))
+    annotations = {Annotation.ADDRESS_POOL.stable: pool or ""}
+    plain = replace(holder, annotations=annotations, load_balancer_ip="", external_ips=())
+    return decisions.assigner.decide_anew(plain).addresses if pool else ()
+
+
+def _delete_copy(decisions: Decisions, service: Service, rivals: Sequence[Service]) -> Remedy:
+    """Return the command that deletes the only rival, if it looks like a forgotten copy."""
+    rival, *others = rivals
+    endpoints = decisions.snapshot.endpoints
+    has_pods, rival_has_pods = (
+        endpoints.get(each.key, Endpoints()).has_usable for each in (service, rival)
+    )
+    is_alike = rival in decisions.with_pods_of(service) or (has_pods and not rival_has_pods)
+    is_neighbour = rival.key.namespace == service.key.namespace
+    if others or not (is_alike and is_neighbour and _has_common_port(service, rivals)):
+        return Remedy()
+    price = f"deletes {rival.key}, which looks like a forgotten copy"
+    if only_there := sorted(set(rival.ports) - set(service.ports)):
+        price += f" but also serves {name_some(only_there)}"
+    return Remedy((kubectl.run("delete", kubectl.ref_of(rival)),), (price,))
+
+
+def _has_asked(decisions: Decisions, holder: Service, service: Service) -> bool:
+    """Return whether a holder requests an address that the Service wants, or has it reserved."""
+    own, wanted = (address_request_of(each, decisions.pools.pools) for each in (holder, service))
+    return bool(own.error) or not {*own.ips, *own.reserved}.isdisjoint(wanted.ips)
+
+
+def _has_common_port(service: Service, others: Sequence[Service]) -> bool:
+    return any(not set(other.ports).isdisjoint(service.ports) for other in others)

@@ -51,16 +51,16 @@ async def look(cluster):
     lines += (f"event {line}" for line in cluster.server.events)
     for name in cluster.tasks:
         lines += (f"{kind} {name} {text}" for kind, text in _program(cluster[name]))
-    return Sight([*lines, *await _answers(cluster.network)])
+    return Sight([*lines, *await answers(cluster.network)])
 
 
-async def _answers(network):
+async def answers(network, ips=(IP, SECOND_IP)):
     """Ask by unicast: repeated broadcasts would tell the speakers that nobody answers."""
     sent = len(network.frames)
     names = {}
     for host, interface in network.interfaces():
         names[interface.mac] = f"{host.name} {interface.name}"
-        for ip in (IP, SECOND_IP):
+        for ip in ips:
             question = interface.mac + question_of_client(ip_address(ip))[6:]
             network.carry(host.segments[interface.index], question)
     await asyncio.sleep(3 * DELAY_S)

@@ -4,10 +4,9 @@
 """
 
 import os
-from ipaddress import ip_address
 
 import pytest
-from tests.programs.cluster import ALL, CONTROLLER, REPORT_S, SPEAKERS, in_virtual_time, running
+from tests.programs.cluster import CONTROLLER, REPORT_S, in_virtual_time, running
 from tests.programs.objects import IP, SHARING, WEB, annotated, service, spec
 from tests.programs.remedies.judge import follow_remedies
 from tests.programs.remedies.layouts import MISTAKES
@@ -47,18 +46,3 @@ async def test_the_event_says_that_namespaces_can_share_and_hides_the_key():
         [event] = (await cluster.after(REPORT_S)).matching("event Service new Warning")
         assert "can't change sharing key" in event
         assert (SHARING in event, "secret" in event) == (True, False)
-
-
-@pytest.mark.parametrize("misses_later", [False, True])
-@in_virtual_time
-async def test_probes_before_the_proxy_has_its_rules_are_no_loss(misses_later):
-    async with running(ALL, {WEB: None}) as cluster:
-        seen = set()
-        for tenth in range(150):
-            has_rules = tenth >= 5 and not (misses_later and tenth % 20 < 10)
-            for node in SPEAKERS:
-                cluster[node].unserved = set() if has_rules else {ip_address(IP)}
-            if not tenth:
-                cluster.change(service("web"))
-            seen |= (await cluster.after(0.1)).matching("fact * probes.seen=some probes get no")
-        assert bool(seen) is misses_later

@@ -29,6 +29,23 @@ def outcomes(world, name):
 
 
 class TestAHealthyCluster:
+    @pytest.mark.parametrize(("rest_s", "is_loss"), [(0, False), (15, True)])
+    def test_reports_no_loss_before_the_first_pass_of_a_service(self, seed, rest_s, is_loss):
+        world = World(3, seed=seed)
+        settle(world)
+        app = world.add("n2")
+        world.run(rest_s)
+        app.hung = {"n2"}
+        world.run(3)
+        app.hung = set()
+        seen = set()
+        for _ in range(40):
+            world.run(0.25)
+            seen.update(
+                each for node in world.nodes.values() for each in node.check.by_pool().values()
+            )
+        assert (ProbeOutcome.LOSSY in seen) is is_loss
+
     @pytest.mark.parametrize("lag_s", [3, 15])
     def test_gets_and_loses_source_ranges_node_by_node(self, seed, lag_s):
         world = World(3, seed=seed)

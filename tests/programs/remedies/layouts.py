@@ -94,7 +94,7 @@ class Layout:
 
     def _holder(self, number):
         choose = self.random.choice
-        is_own = "same Pods" in self.name or "copy" in self.name
+        is_own = "Pods" in self.name or "copy" in self.name
         name = (
             f"Service {'default' if is_own else choose(('default', 'default', 'team'))}/h{number}"
         )
@@ -170,6 +170,15 @@ def _local_on_other_node(layout):
     return new, spec(layout.advertisement, nodeSelectors=only_n1)
 
 
+def _local_apart(layout):
+    """Return a Service that wants to share with a `Local` holder, on no common node."""
+    holders = [name for name in layout.holders if "/h0" in name]
+    patches = [spec(name, externalTrafficPolicy="Local") for name in holders]
+    patches += (pods("n1", of=name.rpartition("/")[2]) for name in holders)
+    wish = {"key": "k", "app": "new", "port": 22, "is_local": True, "homes": ("n2",)}
+    return *patches, *_requesting(layout, layout.address(0), **wish)
+
+
 MISTAKES = {
     **{f"taken address {number}": _taken for number in range(6)},
     "taken by a copy": lambda it: _requesting(it, it.address(0), app="h0", port=80),
@@ -243,4 +252,5 @@ MISTAKES = {
     "peer misspelt": _in_advertisement(peers=["rr"]),
     "peer of no node": lambda it: (it.new(), spec(PEER, nodeSelectors=SELECTED)),
     "peer with another AS": lambda it: (it.new(), spec(PEER, peerASN=64999)),
+    "taken by Pods on another node": _local_apart,
 }

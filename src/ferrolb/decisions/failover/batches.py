@@ -100,8 +100,7 @@ class Batches:
                 ctx.taking_over.discard(key)
                 ctx.pending.decide_again((batch.representative,))
             elif self._is_taken_elsewhere(member, batch):
-                ctx.pending.on_decided(key)
-                ctx.pending.decide_later((key,))
+                self._queue_behind_takeover(key)
 
     def on_evaluated(self, ev: Evaluation, decision: Announce | None) -> dict[ServiceKey, Announce]:
         """Follow the evaluation of a member; return the others that it has taken along.
@@ -148,10 +147,14 @@ class Batches:
                 each.enter(leader.state)
                 each.answering = replace(decision, addresses=each.addresses)
                 each.stand_in = None
-                ctx.taking_over.discard(each.key)
-                ctx.pending.on_decided(each.key)
-                ctx.pending.decide_later((each.key,))
+                self._queue_behind_takeover(each.key)
                 yield each.key, each.answering
+
+    def _queue_behind_takeover(self, key: ServiceKey) -> None:
+        """Queue a Service whose address has a new node, so that only reports are left to make."""
+        self._ctx.taking_over.discard(key)
+        self._ctx.pending.on_decided(key)
+        self._ctx.pending.decide_later((key,))
 
     def _failure_of(self, owner: NodeName) -> _Failure | None:
         """Return how a node fails; None if its Services must be evaluated one by one."""
@@ -229,7 +232,10 @@ class Batches:
                 ctx.pending.decide_again((member.key,))
                 return
             del batch.members[member.key], self._batch_of[member.key]
-            ctx.pending.decide_later((member.key,))
+            if self._is_taken_elsewhere(member, batch):
+                self._queue_behind_takeover(member.key)
+            else:
+                ctx.pending.decide_again((member.key,))
         if not batch.members:
             del self._batches[batch.failure][batch.likeness]
             if not self._batches[batch.failure]:

@@ -276,6 +276,17 @@ def test_keys_of_a_lower_rank_come_first_whenever_they_came():
     assert drain(q, now=0.0) == ["c", "A", "B"]
 
 
+def test_keys_of_a_held_rank_wait_until_it_is_released():
+    q = queue(rank=lambda key: key.isupper())
+    q.held_rank = 1
+    for key in "AbCd":
+        q.add(key)
+    assert drain(q, now=0.0) == ["b", "d"]
+    assert q.next_deadline() is None
+    q.held_rank = None
+    assert drain(q, now=0.0) == ["A", "C"]
+
+
 def test_key_whose_rank_changes_moves_when_it_is_added_again():
     ranks = {"a": 1, "b": 1, "c": 2}
     q = queue(rank=ranks.__getitem__)

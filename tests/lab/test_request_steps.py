@@ -169,7 +169,10 @@ def test_explain_names_the_broken_step(cluster, pod_ip, protocol, name, when):
         if when == "later":
             wait_until("it is served", lambda: is_served(cluster, ip))
             wait_probed(cluster, ip)
-            assert " works:" in explain_on(cluster, "client", service)["verdict"]
+            wait_until(  # a node counts as repaired only after several probes have passed
+                "the previous row's fault has ended",
+                lambda: " works:" in explain_on(cluster, "client", service)["verdict"],
+            )
             run(cluster, fault.host, do)
         assert not is_served(cluster, ip)
         wait_probed(cluster, ip, fault.silent)

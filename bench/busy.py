@@ -30,7 +30,7 @@ def measure_many(trial: Trial) -> None:
                 cluster.grow(count, staying=min(count, _STAYING))
                 _measure_death(trial, cluster, f"{family}_{count}")
                 _measure_death(trial, cluster, f"{family}_{count}_{_REQUESTED_M}m", _REQUESTED_M)
-            _record(trial, f"{family}_needless", cluster.needless_moves)
+            _record(trial, f"{family}_needless", cluster.needless_moves.total())
 
 
 def measure(trial: Trial) -> None:
@@ -44,7 +44,8 @@ def measure(trial: Trial) -> None:
                 _measure_death(trial, cluster, f"move_{count}_{_STARVED_M}m", _STARVED_M)
             if count == 70:
                 _measure_cpu(trial, cluster)
-        _record(trial, "needless", cluster.needless_moves)
+        for millicores, count in cluster.needless_moves.items():
+            _record(trial, f"needless_{millicores}m", count)
 
 
 def _measure_death(

@@ -3,7 +3,7 @@
 import asyncio
 import itertools
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from ipaddress import IPv6Network, ip_address
@@ -57,8 +57,8 @@ class ThreeNodes:
         self._is_dual_stack = is_dual_stack
         self._witness = Judge(lab).witness
         self._homes: dict[IPAddress, NodeName] = {}
-        self.needless_moves = 0
-        """How many addresses have left a living node after any death."""
+        self.needless_moves: Counter[int | None] = Counter()
+        """By quota, how many addresses have left a living node after a death."""
 
     def grow(self, moving: int, *, staying: int) -> None:
         """Add Services until the first node and each other have so many, and let all settle."""
@@ -89,7 +89,7 @@ class ThreeNodes:
         self._await_rest(SURVIVORS)
         used = (self.cpu_s(node) - then for node, then in zip(SURVIVORS, before, strict=True))
         death = Death(max(moves[ip] for ip in lost) - died_at, max(used))
-        self.needless_moves += self._count_needless_moves(died_at)
+        self.needless_moves[millicores] += self._count_needless_moves(died_at)
         return death
 
     def revive(self) -> None:

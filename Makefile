@@ -358,8 +358,11 @@ with_variants = $(filter-out $(IN_OTHER_SUITES),$(sort $(shell grep -rlE --inclu
 test-variants: setup manifests ## [50 min] the repetitions and variants of the tests in memory
 	@$(LONG) $(call run_tests,$(call with_variants,$(QUICK) $(SIMULATIONS)))
 
+# This file waits for a quarter of an hour, so it starts first.
+SLOWEST_LAB := tests/lab/test_request_steps.py
+
 test-variants-lab: lab-programs manifests ## [50 min, go, lab] those of test-lab and test-tools, with all routers and faults
-	@$(LONG) EXTRA_WORKERS=1 $(call run_tests,$(call with_variants,$(LABS) $(TOOLS)))
+	@$(LONG) EXTRA_WORKERS=1 $(call run_tests,$(SLOWEST_LAB) $(filter-out $(SLOWEST_LAB),$(call with_variants,$(LABS) $(TOOLS))))
 
 # CI runs these on the dev API server.
 ON_DEV_SERVER := tests/contract tests/lab/test_speakers.py tests/tools/demo/test_demo.py \

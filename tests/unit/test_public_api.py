@@ -1,4 +1,4 @@
-"""docs/api.md and docs/monitoring.md name exactly what the code has."""
+"""docs/api.md and the pages that it links to name exactly what the code has."""
 
 import ast
 import importlib
@@ -26,8 +26,8 @@ ROOT = Path(__file__).parents[2]
 METRIC = r"(?:metallb|ferrolb)_\w+"
 
 
-def section(heading):
-    return (ROOT / "docs/api.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+def section(heading, page="api.md"):
+    return (ROOT / "docs" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
 
 
 def listed(heading):
@@ -99,7 +99,7 @@ def test_every_annotation_and_condition_is_listed():
 
 def test_every_event_reason_is_listed():
     found = {one for name, text in sources() if "EventNote(" in text for one in reasons(name, text)}
-    assert listed("Events") == found
+    assert set(re.findall(r"^\| `(.+?)`", section("Events", "codes.md"), re.MULTILINE)) == found
 
 
 def test_listed_python_names_are_exported():

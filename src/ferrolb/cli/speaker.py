@@ -173,7 +173,11 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     is_flag=True,
     help="Let frr-k8s read the peers' passwords, from Secrets in its own namespace.",
 )
-@click.option("--ml-wan-config", is_flag=True, help="Use memberlist's WAN timing.")
+@click.option(
+    "--ml-wan-config",
+    is_flag=True,
+    help="Use memberlist's WAN timing. The failover profile then defaults to metallb.",
+)
 @click.option(
     "--ml-peers-prefer",
     is_flag=True,
@@ -186,8 +190,9 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     type=click.Choice(["fast", "metallb"]),
     default=None,
     show_envvar=True,
-    help="Detect dead nodes after --failover-time, or as MetalLB does.  [default: fast, or "
-    "metallb if memberlist's timing is configured]",
+    help="Detect dead nodes after --failover-time, or as MetalLB does. metallb also turns off the "
+    "restart grace, failback settings, spread, probes, sharing across Pods and dropping dead "
+    "endpoints.  [default: fast, or metallb with --ml-wan-config or custom memberlist settings]",
 )
 @click.option(
     "--failover-time",

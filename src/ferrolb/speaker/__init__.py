@@ -3,6 +3,52 @@
 The module `program` builds and connects the components `interfaces`, `members`, `layer2` and `bgp`.
 Each is the class in the `component.py` of its folder. The rules and protocols, which do no I/O, are
 in `ferrolb.decisions` and `ferrolb.protocols`.
+
+A speaker runs these health checks. Each module, named from `ferrolb`, has its periods.
+
+Is another node alive?
+
+- `protocols.gossip.prober`: does a speaker answer? If not, all suspect it, and its grace begins.
+- `protocols.gossip.lifelines`: has it crashed? The same follows, at once.
+- `decisions.failover.watch`: does an owner's kernel answer pings, or at least on the gossip port?
+  If not, two speakers report it, and the successor takes over. With `--drop-dead-endpoints`,
+  every node is watched.
+- `decisions.failover.speaker_pings`: does a speaker run that the gossip misses? Then the
+  successors renew its grace.
+- `speaker.members.node_checks`: has the kubelet stopped, or is an absent speaker's Node cordoned
+  or not ready? That ends its grace. Is only the speaker of a Ready node gone? `explain` says so.
+- `decisions.failover.requests`: does a client repeat its request? Then stand-ins answer, and the
+  successor ends the grace.
+- `decisions.failover.takeovers`: does the owner still answer for the address, or is the successor
+  itself cut off? Then the successor waits.
+- `speaker.members.needless_moves`: has the former owner returned? The successor reports that.
+- `protocols.gossip.port_check`: do both TCP and UDP reach a speaker? If not, `explain` says so.
+
+Do this node's interfaces work?
+
+- `decisions.failover.own_interfaces`: does a port forward after regaining its carrier? It stays
+  muted until then.
+- `speaker.members.gossip_interface`: has the gossip's interface lost its IP? It counts as down.
+- `speaker.layer2.services`: are the interfaces usable that advertisements name? If not, the
+  election passes over this node.
+- `protocols.arp_ndp.reach`: is an interface down that served an address, or without a socket?
+  Then other nodes are preferred.
+- `decisions.forwarding.segments`: does any host answer on a serving interface? If not, this node
+  ranks last, and its probes end no grace.
+
+Does a node serve?
+
+- `speaker.members.api_check`: is this speaker's view current? If not, others are preferred.
+- `decisions.announce.reporting`: are Node, service proxy and Pod routes ready after a start?
+  Until then, others are preferred.
+- `decisions.forwarding.probation`: do probes pass through a node that has just started? Until
+  then, it delays its failbacks and new routes, and ranks last for the addresses that fail.
+- `decisions.forwarding.signs`: do IP forwarding, the proxy and the routes to Pods still work?
+  If not, this node ranks last.
+- `decisions.forwarding.probes`: does another node forward to Pods? If not, it ranks last, or its
+  grace ends.
+- `decisions.forwarding.rollout`: does a new Pod's node serve, and an old Pod still accept?
+  The new node waits for the first, and the owner hands over when the second ends.
 """
 
 from __future__ import annotations

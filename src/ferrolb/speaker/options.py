@@ -35,12 +35,15 @@ TUNING_FILE: Final = Path("/etc/metallb/memberlist/config.json")
 
 
 class FailoverProfile(StrEnum):
-    """How soon the addresses of a dead speaker are taken over."""
+    """Whether speakers watch each other and record owners, or rely on memberlist alone."""
 
     FAST = "fast"
     """Take over from a dead node after its failover time."""
     METALLB = "metallb"
-    """Take over when memberlist declares the speaker dead, as MetalLB does."""
+    """Take over when memberlist declares the speaker dead, as MetalLB does.
+
+    The speaker publishes no protocol number, so every rule that needs one is off.
+    """
 
 
 class CheckMode(StrEnum):

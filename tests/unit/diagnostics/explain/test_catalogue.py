@@ -83,7 +83,7 @@ def test_a_detector_gives_each_field_of_the_entry_that_it_calls():
 
 def test_every_entry_is_reported_by_some_detector():
     used = {one for tree in DETECTORS for one in entries_in(tree)}
-    by_reason = {*CATALOGUE["Events"].values(), *catalogue.DECIDED.values()}
+    by_reason = {*CATALOGUE["Findings from events"].values(), *catalogue.DECIDED.values()}
     assert [one.text for one in ENTRIES if one not in used | by_reason] == []
 
 

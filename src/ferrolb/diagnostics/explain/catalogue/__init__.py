@@ -40,7 +40,7 @@ CATALOGUE: Final = {
         "BGP": of_bgp,
         "Controller and speakers": of_programs,
         "The cluster": of_cluster,
-        "Events": of_events,
+        "Findings from events": of_events,
         "Migration from MetalLB": of_migration,
         "Objects and routes at a switch": of_switching,
         "No fault": of_answers,

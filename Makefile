@@ -223,7 +223,6 @@ $(IMAGE): $(STAMP) requirements/run.txt deploy/ferrolb.yaml deploy/ferrolb-obser
 	$(BUILD_IMAGE) --out $@
 
 docs: $(STAMP) ## Write the generated parts of docs/
-	$(BIN)/python scripts/generate_conformance.py
 	$(BIN)/python scripts/generate_codes.py
 	$(BIN)/python scripts/generate_reference.py
 

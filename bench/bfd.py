@@ -17,7 +17,7 @@ import click
 from bench.bfd_lab import bfd_lab, cpu_limit
 from bench.programs import ROOT
 
-_PAGE: Final = ROOT / "docs" / "long-runs.md"
+_PAGE: Final = ROOT / "docs" / "measurements.md"
 _TABLE: Final = re.compile(r"^\| BFD \| flaps .*(\n\|.*)+", re.MULTILINE)
 
 _STRAINS: Final = {
@@ -84,7 +84,7 @@ def _busy_loop(*, is_idle: bool) -> Iterator[None]:
 @main.command()
 @click.argument("outputs", type=click.File(), nargs=-1, required=True)
 def page(outputs: tuple[TextIO, ...]) -> None:
-    """Put the results in these files (- for standard input) into docs/long-runs.md."""
+    """Put the results in these files (- for standard input) into docs/measurements.md."""
     text = _PAGE.read_text(encoding="utf-8")
     table = _TABLE.search(text)[0]
     rows = {line.split("|")[1].strip(): line for line in table.splitlines()}

@@ -1,4 +1,4 @@
-"""Write docs/conformance.md from the rules and the tests that pin them.
+"""Check that every rule has a test, and print the tests of each. With --check it only checks.
 
 Usage: generate_conformance.py [--check]
 
@@ -16,7 +16,6 @@ from typing import Final, NamedTuple
 
 _ROOT: Final = Path(__file__).resolve().parent.parent
 _RULES: Final = _ROOT / "tests" / "rules.toml"
-_DOCUMENT: Final = _ROOT / "docs" / "conformance.md"
 _CITED: Final = re.compile(r"\b(?:REQ|[BCDRSW])-\d+\b")
 _CITING: Final = (".md", ".py", ".sh")
 """Files of these kinds are searched for rules that they cite."""
@@ -31,33 +30,27 @@ class Rule(NamedTuple):
 
 
 def main(arguments: list[str]) -> int:
-    """Write the document, or with `--check` compare it; return the exit status."""
-    subjects = _subjects()
-    rules = {name: rule for group in subjects.values() for name, rule in group.items()}
+    """Print the problems, or else the tests of each rule; return the exit status."""
+    rules = _rules()
     tests = _tests_by_rule()
     problems = list(_problems(rules, tests))
     for problem in problems:
         sys.stderr.write(f"error: {problem}\n")
     if problems:
         return 1
-    text = _render(subjects, tests)
     if "--check" not in arguments:
-        _DOCUMENT.write_text(text, encoding="utf-8")
-        return 0
-    if not _DOCUMENT.exists() or _DOCUMENT.read_text(encoding="utf-8") != text:
-        sys.stderr.write("error: docs/conformance.md is out of date: run `make docs`\n")
-        return 1
+        for name, rule in rules.items():
+            waits = [f"waits for {rule.waits_for}"] if rule.waits_for else []
+            sys.stdout.writelines(f"{name} {line}\n" for line in [*tests.get(name, []), *waits])
     return 0
 
 
-def _subjects() -> dict[str, dict[str, Rule]]:
-    data = tomllib.loads(_RULES.read_text(encoding="utf-8"))
+def _rules() -> dict[str, Rule]:
+    subjects = tomllib.loads(_RULES.read_text(encoding="utf-8"))
     return {
-        subject: {
-            name: Rule(**value) if isinstance(value, dict) else Rule(value)
-            for name, value in group.items()
-        }
-        for subject, group in data.items()
+        name: Rule(**value) if isinstance(value, dict) else Rule(value)
+        for subject in subjects.values()
+        for name, value in subject.items()
     }
 
 
@@ -107,23 +100,6 @@ def _citing_files() -> Iterator[Path]:
             for file in (_ROOT / folder).rglob("*")
             if file.suffix in _CITING and file.is_file()
         )
-
-
-def _render(subjects: dict[str, dict[str, Rule]], tests: dict[str, list[str]]) -> str:
-    lines = [
-        "# Conformance",
-        "",
-        "[`tests/rules.toml`](../tests/rules.toml) states each rule that FerroLB promises, under",
-        "an id such as C-17. This page lists the tests of each rule; `make docs` writes it.",
-    ]
-    for subject, rules in subjects.items():
-        lines += ["", f"## {subject}", "", "| rule | tests |", "|---|---|"]
-        for name, rule in rules.items():
-            cells = [f"`{test}`" for test in tests.get(name, [])]
-            if rule.waits_for:
-                cells.append(f"waits for {rule.waits_for}")
-            lines.append(f"| {name} | {'<br>'.join(cells)} |")
-    return "\n".join([*lines, ""])
 
 
 if __name__ == "__main__":

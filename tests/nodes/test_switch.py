@@ -1,7 +1,7 @@
 """From observing a real MetalLB to serving and back, by the manual's commands, under traffic.
 
 Run the test on an idle machine, because it can fail on a busy one. It also fails if a connection
-and its retry are both reset; docs/long-runs.md says how MetalLB causes that. MetalLB's release is
+and its retry are both reset; docs/migrating.md says how MetalLB causes that. MetalLB's release is
 that of the programs in `FERROLB_METALLB_DIR`.
 """
 

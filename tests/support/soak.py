@@ -1,15 +1,35 @@
 """`make soak`: fresh seeds for each generator of faults.
 
-| generator | plays |
-|---|---|
-| `weeks` | ordinary trouble and planned work, for whole programs on layer 2 and BGP |
-| `stories` | up to five faults of nodes, switches and firewalls, for the failover machine |
-| `pairs` | each pair of events at close offsets, for the failover machine |
-| `takeovers` | a failure of a node with dozens of Services, in batches and one by one |
-| `vip` | pairs of events for `ferrolb vip`, with shutdowns and failing API servers |
+| generator | plays | margin |
+|---|---|---|
+| `weeks` | ordinary trouble and planned work, for whole programs on layer 2 and BGP | 2 s |
+| `stories` | up to five faults of nodes, switches and firewalls, for the failover machine | 2.5 s |
+| `pairs` | each pair of events at close offsets, for the failover machine | 4.7 s; 1.7 s for one |
+| `takeovers` | a failure of a node with dozens of Services, in batches and one by one | none |
+| `vip` | pairs of events for `ferrolb vip`, with shutdowns and failing API servers | 2.5 s |
 
-The generators share the time equally. A seed also chooses the settings: the defaults with a
-failover time of 0.3 s or 3 s, those of docs/production.md, or for `stories` a mixture.
+The generators run on a virtual clock, and share the time equally. A seed also chooses the
+settings: the defaults with a failover time of 0.3 s or 3 s, those of docs/production.md, or for
+`stories` a mixture. A seed fails unless these promises hold:
+
+- New requests are served within the failover time and the margin, if some node can serve them.
+- One node answers for a layer-2 address, and a speaker's restart does not move it.
+- Everything recovers once the faults have ended.
+- In `weeks`, idle connections outlast a fault of under five seconds that leaves their node and Pod
+  running.
+- In `takeovers`, the addresses end where they do without batches.
+
+Only a limit that the manual states can excuse a breach. Each has a named rule, which quotes its
+sentence.
+
+CI plays the fixed seeds in `tests/simulation/stories/generated.txt` and `weeks.txt`. They are
+stored with their *harm*: how long addresses were unserved or answered twice, how often they moved,
+and in `weeks` how many connections broke. A test fails if a total rises. `--harm 2000` sums up the
+harm of 2,000 stories.
+
+`--speakers 1000` simulates 1,000 nodes and kills five in turn. It fails if an address takes more
+than 0.5 s to move. The speakers exchange real datagrams, with 0.3 ms of latency and no loss.
+Processing takes no simulated time, and each speaker starts with a complete member list.
 
 A failure prints the options that replay it. The first story with each fault is minimized:
 

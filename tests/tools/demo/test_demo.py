@@ -96,7 +96,8 @@ def test_the_demo_shows_the_chapter_traffic_and_a_failover(kept):
         answered = rf'curl http://{re.escape(address)}/ .*\n{{"pod": "{pods}-[ab]"'
         assert re.search(answered, kept.shown)
     assert re.search(r"== The speaker of (n\d) is killed[^=]+ stays with \1", kept.shown)
-    assert re.search(r"is started again[^=]+\n0 of 50 open connections broke", kept.shown)
+    restart = re.search(r"is started again[^=]+", kept.shown)[0]
+    assert "\n0 of 50 open connections broke" in restart
     took = re.search(r"== n\d dies[^=]+ announced 192.168.100.5 after (\d+) ms", kept.shown)
     assert took
     assert 0 < int(took[1]) < 10_000

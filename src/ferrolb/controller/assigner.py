@@ -103,7 +103,7 @@ class Assigner:
             takeaway_delay_s=TAKEAWAY_DELAY_S,
         )
         self._adoption = StandbyAdoption(self.watches.services, self._engine)
-        self._decision_logger = DecisionLogger(decisions, self._engine, self.watches.services)
+        self._decision_logger = DecisionLogger(decisions, self._engine)
         writer = self._writer = StatusWriter(client, metrics=self._metrics)
         self._counters = PoolStatusReconciler(
             namespace=options.namespace,

@@ -412,10 +412,6 @@ class Engine:
         earmarked = self._allocator.earmarked(key)
         return all(ip in earmarked or self._allocator.is_reserved_for(key, ip) for ip in ips)
 
-    def former_addresses(self, key: ServiceKey) -> tuple[IPAddress, ...]:
-        """Return the addresses that a deleted Service with this namespace and name had."""
-        return self._former.get(key)
-
     def usage(self) -> Mapping[PoolName, PoolUsage]:
         """Return each pool's counts of assigned and available addresses."""
         return self._allocator.usage()

@@ -288,7 +288,7 @@ class _Timeline:
         first = "".join(change.addresses[:1])
         own = self._announced.setdefault(change.service, {})
         # only such a record can be about one of several addresses, each with its own node
-        is_part = bool(first) and record.inputs.has("partial")
+        is_part = bool(first) and not record.inputs.is_whole
         last = own.get(first) or (None if is_part else next(reversed(own.values()), None))
         if record.reason == "notOwner":  # without the API, it gave way to an unknown speaker
             return

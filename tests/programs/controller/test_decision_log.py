@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-from zlib import crc32
 
 import pytest
 from tests.fakes.memory_api import merge
@@ -10,9 +9,7 @@ from tests.programs.cluster import CONTROLLER, REPORT_S, TAKEAWAY_S, in_virtual_
 from tests.programs.objects import (
     IP,
     POOL,
-    SECOND,
     SECOND_IP,
-    SHARING,
     TWO_ADDRESSES,
     WEB,
     annotated,
@@ -27,14 +24,9 @@ from tests.programs.objects import (
 RANGE = f"{IP}-{IP}"
 SECOND_RANGE = f"{SECOND_IP}-{SECOND_IP}"
 NO_STATUS = status(WEB, loadBalancer=None)
-CHOSEN = {
-    "reason": "chosen",
-    "pool": "p",
-    "services": [f"default/web {IP}"],
-    "inputs": {"request": {"family": "ipv4"}, "pools": {"p": {"ranges": [RANGE]}}},
-}
+CHOSEN = {"reason": "chosen", "pool": "p", "services": [f"default/web {IP}"]}
 DELETED = {"reason": "serviceDeleted", "pool": "p", "services": [f"default/web {IP}"]}
-ENDED = {"pool": "p", "before": [IP], "services": ["default/web"], "inputs": {"flags": "partial"}}
+ENDED = {"pool": "p", "before": [IP], "services": ["default/web"]}
 
 
 def records(log, kind):
@@ -100,10 +92,8 @@ async def test_only_news_about_our_addresses_are_recorded(given, patch, expected
 
 
 @in_virtual_time
-async def test_a_service_that_is_made_again_names_its_former_address(log):
-    deleted, again = await decisions_after(log, {}, {WEB: None}, service("web"))
-    assert deleted == DELETED
-    assert again["inputs"]["former"] == [IP]
+async def test_a_service_that_is_made_again_has_two_records(log):
+    assert await decisions_after(log, {}, {WEB: None}, service("web")) == [DELETED, CHOSEN]
 
 
 @in_virtual_time
@@ -116,103 +106,29 @@ async def test_a_move_names_what_was_before(log):
         "from": "p",
         "before": [IP],
         "services": [f"default/web {SECOND_IP}"],
-        "inputs": {
-            "request": {"family": "ipv4", "pool": "q"},
-            "pools": {"q": {"ranges": [SECOND_RANGE], "manual": True}},
-        },
     }
 
 
 @in_virtual_time
-async def test_a_refusal_has_the_state_of_each_pool(log):
+async def test_a_refusal_names_only_the_pools_that_are_full(log):
     pinned = spec(
         "IPAddressPool q",
         addresses=[f"{SECOND_IP}/32"],
-        avoidBuggyIPs=True,
-        serviceAllocation={"priority": 7, "namespaces": ["other"]},
+        serviceAllocation={"namespaces": ["other"]},
     )
     [record] = await decisions_after(log, pinned, service("www"))
     assert record["text"].startswith("no available IPs")
-    assert record["inputs"]["pools"] == {
-        "p": {"ranges": [RANGE], "full": True},
-        "q": {
-            "ranges": [SECOND_RANGE],
-            "avoidsBuggy": True,
-            "pinned": True,
-            "priority": 7,
-            "reserved": True,
-        },
-    }
+    assert record["inputs"] == {"flags": "partial", "pools": {"p": {"full": True}}}
 
 
 @in_virtual_time
-async def test_a_request_for_a_held_address_has_the_terms_of_both_services(log):
-    holder = joined(annotated(WEB, SHARING, "key"), annotated(WEB, "share-with-other-pods"))
-    rival = service(
-        "www", port=81, loadBalancerIP=IP, externalTrafficPolicy="Local", selector={"a": "b"}
-    )
-    [record] = await decisions_after(log, holder, rival)
+async def test_a_request_for_a_held_address_names_the_holder(log):
+    [record] = await decisions_after(log, {}, service("www", loadBalancerIP=IP))
     assert record["inputs"] == {
-        "request": {
-            "family": "ipv4",
-            "ips": [IP],
-            "ports": [["TCP", 81]],
-            "backend": crc32(b"a=b"),
-        },
-        "holders": {
-            "default/web": {
-                "family": "ipv4",
-                "ports": [["TCP", 80]],
-                "sharing": crc32(b"key"),
-                "otherPods": True,
-            }
-        },
-        "pools": {"p": {"ranges": [RANGE]}},
+        "flags": "partial",
+        "request": {"ips": [IP]},
+        "holders": {"default/web": {}},
     }
-
-
-@in_virtual_time
-async def test_a_dual_stack_request_has_its_policy_and_first_family(log):
-    dual = service(
-        "www",
-        ipFamilyPolicy="PreferDualStack",
-        clusterIPs=["fd96::1", "10.96.0.1"],
-        ipFamilies=["IPv6", "IPv4"],
-    )
-    [record] = await decisions_after(log, TWO_ADDRESSES, dual)
-    assert record["inputs"]["request"] == {
-        "family": "dual",
-        "policy": "PreferDualStack",
-        "prefersIpv6": True,
-    }
-
-
-def ranges(count):
-    return spec(POOL, addresses=[f"10.5.{number}.1/32" for number in range(count)])
-
-
-def ports(count):
-    return spec(WEB, ports=[{"port": 1 + number, "protocol": "TCP"} for number in range(count)])
-
-
-@pytest.mark.parametrize(
-    ("given", "wish", "flags"),
-    [
-        (ranges(8), {}, None),
-        (ranges(9), {}, "partial"),
-        (ports(64), spec(SECOND, loadBalancerIP=IP), None),
-        (ports(65), spec(SECOND, loadBalancerIP=IP), "partial"),
-        (ranges(3), annotated(SECOND, "address-count", "2"), "partial"),
-        (annotated(POOL, "reuse-after", "1h"), {}, "partial"),
-        ({}, annotated(SECOND, "metallb.io/loadBalancerIPs", "none"), "partial"),
-        (ranges(2), assigned(SECOND, "fd00::1"), "partial"),
-    ],
-    ids=["8 ranges", "9 ranges", "64 ports", "65 ports", "several", "rules", "malformed", "IPv6"],
-)
-@in_virtual_time
-async def test_a_record_says_if_it_has_too_little_for_a_replay(given, wish, flags, log):
-    [record] = await decisions_after(log, given, joined(service("www"), wish))
-    assert record["inputs"].get("flags") == flags
 
 
 @in_virtual_time

@@ -113,9 +113,10 @@ def test_a_former_address_of_a_manual_pool_needs_the_pools_name(wanted, ip):
 def test_beyond_the_limit_the_service_that_was_deleted_first_is_forgotten(monkeypatch):
     monkeypatch.setattr(memory, "MAX_FORMER", 2)
     w = world()
-    for name in "abac":
-        w.apply(make_service(name)).delete(name)
-    assert [w.engine.former_addresses(make_key(name)) for name in "abc"] == [(FIRST,), (), (FIRST,)]
+    for name, end in zip("abac", (5, 6, 5, 7), strict=True):
+        w.apply(make_service(name, status=f"10.0.0.{end}")).delete(name)
+    again = [w.apply(make_service(name)).ips(name) for name in "abc"]
+    assert again == [["10.0.0.5"], ["10.0.0.0"], ["10.0.0.7"]]
 
 
 def assign_at(w: World, name: str, version: int) -> None:

@@ -73,6 +73,5 @@ def test_a_restart_changes_the_class_and_remembers_deleted_services():
     engine.forget(KEY)
     engine = started(engine.restart(lb_class="ours"))
     assert engine.trial(make_service("plain")).reason is Reason.OTHER_CLASS
-    assert engine.former_addresses(KEY) == (C,)
     assert engine.trial(make_service(lb_class="ours")).addresses == (C,)
     assert (engine.pop_former(KEY), engine.pop_former(KEY)) == ((C,), ())

@@ -1,6 +1,9 @@
-"""The past of a Service that has a node for each address."""
+"""The past of a Service that has a node for each address, or whose only address changes."""
 
-from tests.support.night import FAILOVER, ask, line
+import asyncio
+
+from tests.fakes.virtual_time import run_virtual
+from tests.support.night import FAILOVER, Night, Output, ask, line, now
 
 
 def record(time, ip, node, **fields):
@@ -22,3 +25,32 @@ def test_another_address_on_another_node_is_no_move(tmp_path):
     )
     assert "was announced by n2 (192.0.2.2)" in first
     assert "moved from n2 to n1 (192.0.2.2), because" in second
+
+
+def test_an_earlier_releases_record_of_a_new_address_is_not_about_a_second_one(tmp_path):
+    lost = line("03:00:00", **FAILOVER | {"to": "", "reason": "noEndpoints"})
+    found = line("03:14:07", **FAILOVER | {"from": "", "services": ["shop/web 192.0.2.2"]})
+    (tmp_path / "speaker.log").write_text(lost + found)
+    verdict = ask("shop/web", "--from", tmp_path, "--at=2025-01-15T03:14Z")["verdict"]
+    assert verdict.endswith("shop/web was announced by n1, because an endpoint was ready.")
+
+
+def test_a_changed_address_is_not_taken_for_a_second_one(monkeypatch, tmp_path):
+    async def renumber_and_fail():
+        async with asyncio.TaskGroup() as group:
+            night = Night(group, output, monkeypatch)
+            await night.begin()
+            night.serve("web", loadBalancerIP="10.0.0.77")
+            await asyncio.sleep(90)
+            before, at = night.owner("web"), now()
+            await night.power_off(before)
+            await asyncio.sleep(10)
+            assert night.address("web") == "10.0.0.77"
+            after = night.owner("web")
+            night.end()
+        return at, f"moved from {before} to {after}, because the speaker on {before} was silent."
+
+    output = Output()
+    at, move = run_virtual(renumber_and_fail())
+    output.save(tmp_path)
+    assert ask("shop/web", "--from", tmp_path, "--at", f"{at:%H:%M} UTC")["verdict"].endswith(move)

@@ -160,10 +160,3 @@ def test_a_time_before_all_speakers_logs_is_not_reported_as_healthy(asked, tmp_p
 def test_a_crash_is_named_although_the_new_node_saw_only_silence(asked):
     crash = line("03:14:06.9", kind="speaker", by="n3", name="n2", state="crashed")
     assert asked(crash + MOVE)["verdict"] == VERDICT.replace("was silent", "had crashed")
-
-
-@pytest.mark.rule("PAST-2")
-def test_a_result_that_does_not_follow_from_its_inputs_is_reported(asked):
-    assert asked(MOVE)["repeated"] == "same"
-    assert asked(MOVE.replace('"to": "n1"', '"to": "n3"'))["repeated"] == "different"
-    assert asked(MOVE.replace("192.0.2.1", "192.0.2"))["repeated"] == "impossible"

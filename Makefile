@@ -118,7 +118,7 @@ test-simulation: kubectl ### simulated clusters and property tests, all in memor
 
 test-lab: setup manifests ### our programs as processes, in labs and beside routers, memberlist and Helm (needs Go)
 	$(BIN)/python -m tests.peers.build
-	@EXTRA_WORKERS=1 $(call run_tests,$(LABS))
+	@EXTRA_WORKERS=2 $(call run_tests,$(LABS))
 
 test-tools: setup ### the tests of dev server, lab, demo, image build, benchmarks and scripts
 	@EXTRA_WORKERS=1 $(call run_tests,$(TOOLS))

@@ -99,6 +99,7 @@ check: $(STAMP) ## Check format, lint, imports, types, generated files and links
 	$(BIN)/python scripts/generate_conformance.py --check
 	$(BIN)/python scripts/generate_codes.py --check
 	$(BIN)/python scripts/generate_reference.py --check
+	$(BIN)/python -m bench.pages --check
 	$(BIN)/python scripts/check_docs.py
 	$(BIN)/pytest -qq --collect-only tests/contract > /dev/null # each difference of the API server is documented
 
@@ -179,7 +180,7 @@ has-metallb:
 
 ##@ Measure
 
-bench: setup manifests ## Measure beside MetalLB, and write docs/benchmarks.md
+bench: setup manifests ## Measure beside MetalLB, and write the manual's figures
 	@$(IN_VENV) $(BIN)/python -m bench $(ARGS)
 
 profile: setup build/py-spy/.set-up ### where the programs spend their time in a case of `bench`; ARGS="speakers --phase start"
@@ -222,9 +223,10 @@ $(IMAGE): $(STAMP) requirements/run.txt deploy/ferrolb.yaml deploy/ferrolb-obser
   $(shell find src/ferrolb charts scripts/image* -type f -not -name '*.pyc') | $(IMAGE_TOOLS)
 	$(BUILD_IMAGE) --out $@
 
-docs: $(STAMP) ## Write the generated parts of docs/
+docs: $(STAMP) ## Write the generated parts of the manual
 	$(BIN)/python scripts/generate_codes.py
 	$(BIN)/python scripts/generate_reference.py
+	$(BIN)/python -m bench.pages
 
 screenshot: $(STAMP) ### retake docs/ui.png in Chromium, which it installs; needs no lab
 	scripts/setup.sh $(VENV) browser

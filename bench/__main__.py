@@ -9,8 +9,8 @@ from typing import Final, NoReturn
 import click
 from tests.support.metallb_published import with_manifest
 
+from bench import pages, saved
 from bench.cases import CASES, steps
-from bench.page import Pages, to_pages, to_tables
 from bench.planned import results as planned_results
 from bench.planned import run as planned_work
 from bench.planned import table as planned_table
@@ -18,16 +18,15 @@ from bench.planned.columns import COLUMNS
 from bench.planned.events import EVENTS
 from bench.programs import ROOT, BenchError, has_metallb, metallb_program, metallb_version
 from bench.run import run
-from bench.saved import Saved
 from bench.servers import Server
+from bench.tables import to_tables
 from bench.trial import TINY, Product, Sizes
+from bench.trouble import results as trouble_results
 from bench.trouble import run as trouble
 from bench.trouble import table as trouble_table
-from bench.trouble.chart import CHART, to_chart
-from bench.trouble.results import PUBLISHED, Results
 from bench.trouble.rows import ROWS
+from bench.versions import MixedVersionsError
 
-PAGE: Final = ROOT / "docs" / "benchmarks.md"
 TROUBLE: Final = "trouble"
 PLANNED: Final = "planned"
 
@@ -41,14 +40,15 @@ has got for it.
 \b
 Each step's results are kept until FerroLB's code, MetalLB, Python, Kubernetes or the machine
 changes, so an interrupted run resumes. A failed step is reported and left out, with exit status 1.
+A run of all cases beside MetalLB replaces bench/results.jsonl, from which it also resumes.
+Whenever committed samples change, the manual's figures are written again, as by `make docs`.
 \b
 The case `trouble` runs only if it is named, and alone. It measures what bench/trouble/results.jsonl
-lacks for the present code, and writes its table into the page. With --quick or --runs, its results
-go to the folder of --results instead, and no page is written unless it is named.
+lacks for the present code. With --quick or --runs, its samples go to the folder of --results.
 \b
 The case `planned` also runs only alone. It measures what bench/planned/results.jsonl lacks for the
-present code, in the chosen columns and events, and writes its tables into both pages. With --quick,
-it changes neither, and keeps no earlier samples. Its timelines go to the folder of --results.
+present code, in the chosen columns and events. With --quick, it keeps no earlier samples, and its
+own go to the folder of --results, as its timelines always do.
 """,
 )
 @click.option(
@@ -107,14 +107,13 @@ it changes neither, and keeps no earlier samples. Its timelines go to the folder
 @click.option(
     "--page",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="The page to write, with measurements.md beside it; default docs/benchmarks.md, "
-    "for all cases beside MetalLB.",
+    help="Write the benchmarks' page here, with measurements.md beside it, instead of the manual.",
 )
 @click.option(
     "--results",
     type=click.Path(file_okay=False, path_type=Path),
     default=ROOT / "build" / "bench",
-    help="The folder for the results, a JSON file for each step; default build/bench.",
+    help="The folder for the results, outside the committed samples; default build/bench.",
 )
 def main(  # noqa: PLR0913 - one for each option
     *,
@@ -148,9 +147,8 @@ def main(  # noqa: PLR0913 - one for each option
             labs=labs or trouble.LABS,
             metallb=metallb,
         )
-        if quick or runs:
-            _trouble(plan, Results(results / "trouble.jsonl"), page, kept_only=kept_only)
-        _trouble(plan, Results(PUBLISHED), page or PAGE, kept_only=kept_only)
+        path = results / "trouble.jsonl" if quick or runs else trouble_results.PUBLISHED
+        _trouble(plan, path, page, kept_only=kept_only)
     if TROUBLE in cases or rows or product or (anew and cases != (PLANNED,)):
         raise click.UsageError(
             "`trouble` runs alone, and only it has --row and --product; `planned` also has --anew"
@@ -165,24 +163,18 @@ def main(  # noqa: PLR0913 - one for each option
             image=image,
             timelines=results,
         )
-        if quick:
-            _planned(work, results / "planned.jsonl", page)
-        _planned(work, planned_results.PUBLISHED, page or PAGE)
+        _planned(work, results / "planned.jsonl" if quick else planned_results.PUBLISHED, page)
     wanted = list(steps(cases or CASES, runs=runs or sizes.repeats, has_metallb=has_metallb()))
-    saved = Saved(results, sizes, metallb=metallb and with_manifest(metallb))
+    circumstances = saved.Circumstances.now(sizes, metallb=metallb and with_manifest(metallb))
+    kept = saved.Saved(results, circumstances)
     if not kept_only:
-        run([step for step in wanted if cases or not saved.get(step)], sizes, saved)
-    done = {step: result for step in wanted if (result := saved.get(step))}
-    missing = [step for step in wanted if step not in done]
-    if page is None and not cases and sizes == Sizes() and has_metallb():
-        page = PAGE
-    if page and done:
-        pages = to_pages(done, missing, sizes)
-        text = trouble_table.with_table(pages.benchmarks, Results(PUBLISHED))
-        samples = planned_results.Results(planned_results.PUBLISHED).read()
-        _write_pages(page, Pages(text, pages.measurements), samples)
-    click.echo(to_tables(done, sizes, cases or CASES))
-    sys.exit(bool(missing))
+        run([step for step in wanted if cases or step not in kept.run.done], kept)
+    is_published = not cases and sizes == Sizes() and has_metallb() and bool(kept.run.done)
+    if is_published:
+        kept.run.write(saved.PUBLISHED)
+    click.echo(to_tables(kept.run, cases or CASES))
+    _write_figures(page, is_published=is_published, run=kept.run)
+    sys.exit(not kept.run.done.keys() >= {*wanted})
 
 
 def _checked_metallb() -> str:
@@ -210,16 +202,11 @@ def _products(name: str | None) -> list[Product]:
     return [Product(name)] if name else available
 
 
-def _trouble(
-    plan: trouble.Plan, results: Results, page: Path | None, *, kept_only: bool
-) -> NoReturn:
+def _trouble(plan: trouble.Plan, path: Path, page: Path | None, *, kept_only: bool) -> NoReturn:
+    results = trouble_results.Results(path)
     is_complete = kept_only or trouble.run(plan, results)
-    if page:
-        text = trouble_table.with_table(PAGE.read_text(encoding="utf-8"), results)
-        page.write_text(text, encoding="utf-8")
-    if page == PAGE:
-        CHART.write_text(to_chart(results), encoding="utf-8")
     click.echo(trouble_table.to_table(results, plan.rows))
+    _write_figures(page, is_published=path == trouble_results.PUBLISHED, trouble=results)
     sys.exit(not is_complete)
 
 
@@ -227,21 +214,21 @@ def _planned(plan: planned_work.Plan, path: Path, page: Path | None) -> NoReturn
     results = planned_results.Results(path)
     is_complete = planned_work.run(plan, results)
     samples = results.read()
-    if page:
-        present = Pages(
-            benchmarks=PAGE.read_text(encoding="utf-8"),
-            measurements=PAGE.with_name("measurements.md").read_text(encoding="utf-8"),
-        )
-        _write_pages(page, present, samples)
     click.echo("requests without a whole answer\n")
     click.echo("\n\n".join(planned_table.to_parts(samples).values()))
+    _write_figures(page, is_published=path == planned_results.PUBLISHED, planned=samples)
     sys.exit(not is_complete)
 
 
-def _write_pages(page: Path, pages: Pages, samples: list[planned_results.Sample]) -> None:
-    texts = {page: pages.benchmarks, page.with_name("measurements.md"): pages.measurements}
-    for path, text in texts.items():
-        path.write_text(planned_table.with_tables(text, samples), encoding="utf-8")
+def _write_figures(page: Path | None, *, is_published: bool, **measured: object) -> None:
+    """Write the named page from what was measured, or else the manual if its samples are new."""
+    try:
+        if page:
+            pages.write(pages.to_pages(replace(pages.Samples.published(), **measured), page))
+        elif is_published:
+            pages.write(pages.to_manual(pages.Samples.published()))
+    except MixedVersionsError as error:
+        click.echo(f"The samples are kept, but no page is written: {error}", err=True)
 
 
 if __name__ == "__main__":

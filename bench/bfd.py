@@ -1,8 +1,7 @@
-"""Counts BFD flaps in long runs. `steady` prints JSON lines, which `page` puts into the manual."""
+"""Counts BFD flaps in long runs. `steady` prints JSON lines, of which `page` makes a table."""
 
 import json
 import os
-import re
 import subprocess
 import sys
 import time
@@ -15,10 +14,6 @@ from typing import Final, TextIO
 import click
 
 from bench.bfd_lab import bfd_lab, cpu_limit
-from bench.programs import ROOT
-
-_PAGE: Final = ROOT / "docs" / "measurements.md"
-_TABLE: Final = re.compile(r"^\| BFD \| flaps .*(\n\|.*)+", re.MULTILINE)
 
 _STRAINS: Final = {
     "busy": ("all cores busy", 50, 2000, 60),
@@ -84,14 +79,11 @@ def _busy_loop(*, is_idle: bool) -> Iterator[None]:
 @main.command()
 @click.argument("outputs", type=click.File(), nargs=-1, required=True)
 def page(outputs: tuple[TextIO, ...]) -> None:
-    """Put the results in these files (- for standard input) into docs/measurements.md."""
-    text = _PAGE.read_text(encoding="utf-8")
-    table = _TABLE.search(text)[0]
-    rows = {line.split("|")[1].strip(): line for line in table.splitlines()}
+    """Print the results in these files (- for standard input) as a table."""
+    click.echo("| BFD | flaps | machine busy |\n|---|---|---|")
     for line in (line for output in outputs for line in output):
         if cells := json.loads(line).get("row"):
-            rows[cells[0]] = f"| {' | '.join(cells)} |"
-    _PAGE.write_text(text.replace(table, "\n".join(rows.values())), encoding="utf-8")
+            click.echo(f"| {' | '.join(cells)} |")
 
 
 def _ticks() -> tuple[int, int]:

@@ -1,4 +1,4 @@
-"""The forwarding check's times and its cost at rest: `python -m bench.forwarding`."""
+"""The case `forwarding`: the check's times with 500 addresses, and its cost at rest."""
 
 import asyncio
 import sys
@@ -16,6 +16,7 @@ import click
 from bench.labs import lab_of
 from bench.objects import POOL_NAMESPACE, advertisement_object, pool_object
 from bench.programs import BenchError
+from bench.trial import Trial
 from ferrolb.platform.kube import IP_ADDRESS_POOLS, L2_ADVERTISEMENTS, SERVICES, connect
 from ferrolb.sandbox.lab import Lab, LabOptions
 
@@ -25,6 +26,9 @@ if TYPE_CHECKING:
 _POOL: Final = IPv4Network("10.200.0.0/22")
 _SETTLE_S: Final = 15
 _REST_S: Final = 120
+_ADDRESSES: Final = 500
+_FAULTS: Final = {"no-forwarding": "off_s", "forward-drop": "dropped_s"}
+"""Each with its figure."""
 
 _CLIENT: Final = """
 import socket, sys, time
@@ -37,6 +41,14 @@ while waiting:
     waiting = [ip for ip, sock in sockets.items() if sock.connect_ex((ip, 80))]
 """
 """Ends when each address has accepted a connection."""
+
+
+def measure(trial: Trial) -> None:
+    """Record the outage of each fault, and the CPU with and without the check."""
+    for fault, figure in _FAULTS.items():
+        trial.record(**{figure: _outage_s(fault, _ADDRESSES)})
+    used, base = _shares_at_rest(trial.sizes.seconds)
+    trial.record(cpu_share=100 * used, unchecked_cpu_share=100 * base)
 
 
 @contextmanager
@@ -82,6 +94,14 @@ def _outage_s(fault: str, count: int) -> float:
         return time.monotonic() - began
 
 
+def _shares_at_rest(seconds: float) -> list[float]:
+    """Return a speaker's share of a core, with and without the check."""
+    with _serving(1) as on, _serving(1, "off") as off:
+        before = {lab: _watchers_cpu_s(lab) for lab in (on, off)}
+        time.sleep(seconds)
+        return [(_watchers_cpu_s(lab) - before[lab]) / seconds for lab in (on, off)]
+
+
 def _watchers_cpu_s(lab: Lab) -> float:
     pids = (each.pid for each in lab.status().programs if each.name in ("speaker-n2", "speaker-n3"))
     lines = lab.exec("n2", ["cat", *(f"/proc/{pid}/schedstat" for pid in pids)]).stdout.splitlines()
@@ -92,14 +112,11 @@ def _watchers_cpu_s(lab: Lab) -> float:
 @click.argument("parts", nargs=-1, type=click.Choice(["many", "rest"]))
 @click.option("--runs", default=3, show_default=True)
 def main(parts: tuple[str, ...], runs: int) -> None:
-    for fault in ("no-forwarding", "forward-drop") if parts != ("rest",) else ():
-        times = [_outage_s(fault, 500) for _ in range(runs)]
+    for fault in _FAULTS if parts != ("rest",) else ():
+        times = [_outage_s(fault, _ADDRESSES) for _ in range(runs)]
         click.echo(f"500 addresses, {fault}: p50 {median(times):.1f} s, max {max(times):.1f} s")
     if parts != ("many",):
-        with _serving(1) as on, _serving(1, "off") as off:
-            before = {lab: _watchers_cpu_s(lab) for lab in (on, off)}
-            time.sleep(_REST_S)
-            used, base = ((_watchers_cpu_s(lab) - before[lab]) / _REST_S for lab in (on, off))
+        used, base = _shares_at_rest(_REST_S)
         click.echo(f"at rest: {used:.2%} of a core, {base:.2%} without; ratio {used / base:.2f}")
 
 

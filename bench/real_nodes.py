@@ -39,10 +39,7 @@ def pack_metallb(folder: Path) -> tuple[Path, Path]:
         )
     manifest = folder / "metallb.yaml"
     manifest.write_text(yaml.safe_dump_all(real_metallb.metallb_objects()), encoding="utf-8")
-    try:
-        return real_metallb.write_metallb_images(folder), manifest
-    except FileNotFoundError as error:
-        raise BenchError(f"FERROLB_METALLB_DIR: {error.filename} is missing") from error
+    return real_metallb.write_metallb_images(folder), manifest
 
 
 def node_options(folder: Path, *images: Path) -> LabOptions:

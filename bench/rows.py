@@ -50,10 +50,11 @@ def _death_rows(role: str, who: str) -> Iterator[Row]:
 
 def _many_rows(family: str, name: str) -> Iterator[Row]:
     for count in MANY:
-        yield Row(f"{family}_{count}_s", f"{name} Services: {count:,}", "s")
-        yield Row(f"{family}_{count}_100m_s", "the same at 100m", "s")
-        yield Row(f"{family}_{count}_cpu_s", "CPU, with the reports", "s")
-    yield Row(f"{family}_needless", "addresses that left a living node")
+        services = f"{name}, {count:,}"
+        yield Row(f"{family}_{count}_s", f"{services}: until the last has moved", "s")
+        yield Row(f"{family}_{count}_100m_s", f"{services}: at 100m", "s")
+        yield Row(f"{family}_{count}_cpu_s", f"{services}: CPU, with the reports", "s")
+    yield Row(f"{family}_needless", f"{name}: addresses that left a living node")
 
 
 SECTIONS: Final = {
@@ -66,6 +67,16 @@ SECTIONS: Final = {
             Row("stop_ms", "`--restart-grace=0`: after SIGTERM, no answer for", "ms"),
             Row("overlap_ms", "`--restart-grace=0`: after SIGTERM, two answers for", "ms"),
             _BREACHES,
+        ],
+    ),
+    "forwarding": Section(
+        "The forwarding check, 500 addresses",
+        "the-forwarding-check",
+        [
+            Row("off_s", "forwarding is switched off, until all are served", "s"),
+            Row("dropped_s", "a firewall drops packets, until all are served", "s"),
+            Row("cpu_share", "a speaker's CPU at rest, with one address", "%"),
+            Row("unchecked_cpu_share", "the same with `--forwarding-check=off`", "%"),
         ],
     ),
     "many": Section(
@@ -288,6 +299,9 @@ SECTIONS: Final = {
 
 HEADLINES: Final = {
     ("failover", "crash_ms"): "layer-2 failover after a node dies",
+    ("many", "ipv4_200_s"): "the same for 200 addresses",
+    ("many", "ipv4_1000_s"): "the same for 1,000 addresses",
+    ("many", "ipv4_1000_100m_s"): "the same for 1,000, with a CPU quota of 100m",
     ("connections", "rollout_broken"): "connections broken by restarting the speakers, of 50",
     ("connections", "maintenance_broken"): "connections broken by a node's maintenance, of 50",
     ("controller", "address_p50_ms"): "a new Service gets its address, p50",

@@ -15,7 +15,7 @@ from bench.saved import Done, Saved
 from bench.trial import Sizes, Trial
 
 
-def run(steps: Sequence[Step], sizes: Sizes, saved: Saved) -> None:
+def run(steps: Sequence[Step], saved: Saved) -> None:
     """Measure the steps in order. One that fails has no saved result afterwards."""
     compile_source()
     progress = Progress()
@@ -24,11 +24,11 @@ def run(steps: Sequence[Step], sizes: Sizes, saved: Saved) -> None:
         progress.step(title)
         saved.drop(step)
         try:
-            done = _measure(step, sizes, progress, metallb=saved.metallb)
+            done = _measure(step, saved.run.circumstances.sizes, progress)
         except Exception:  # noqa: BLE001 - the other cases are worth their time
             progress.tell(f"{title} failed:\n{traceback.format_exc()}")
         else:
-            saved.put(step, done)
+            saved.put(done)
             progress.tell(f"{title}: {done.took_s:.0f} s")
 
 
@@ -37,17 +37,17 @@ def compile_source() -> None:
     compileall.compile_dir(Path(ferrolb.__file__).parent, quiet=2)
 
 
-def _measure(step: Step, sizes: Sizes, progress: Progress, *, metallb: str) -> Done:
+def _measure(step: Step, sizes: Sizes, progress: Progress) -> Done:
     date, before = f"{datetime.now(UTC):%Y-%m-%d}", BusyTime.now()
     with tempfile.TemporaryDirectory(prefix="ferrolb-bench-") as folder:
         trial = Trial(product=step.product, sizes=sizes, folder=Path(folder), progress=progress)
         CASES[step.case].run(trial)
     after = BusyTime.now()
     return Done(
+        step=step,
         date=date,
         commit=commit(),
-        metallb=metallb,
-        took_s=after.at - before.at,
-        others_cores=after.others_share(before),
+        took_s=round(after.at - before.at, 1),
+        others_cores=round(after.others_share(before), 2),
         samples=trial.samples,
     )

@@ -1,70 +1,105 @@
-"""Keeps the results of each step in a file, so that an interrupted run goes on where it was."""
+"""The samples of the ordinary cases: a line for the circumstances, then one for each step."""
 
 import hashlib
-import json
-from dataclasses import asdict, dataclass
+from contextlib import suppress
+from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Final, Self
 
 import msgspec
 
-import ferrolb
 from bench.cases import Step
 from bench.machine import kubernetes, machine, python
 from bench.trial import Sample, Sizes
+from bench.versions import Version, present_version
+
+PUBLISHED: Final = Path(__file__).with_name("results.jsonl")
+"""The samples of the manual's tables."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Circumstances:
+    """What all steps of a run have in common."""
+
+    ferrolb: Version
+    metallb: str
+    """MetalLB's release, and its manifest's if that differs; empty in a run without it."""
+    python: str
+    kubernetes: str
+    machine: dict[str, str | int | float]
+    sizes: Sizes
+
+    @classmethod
+    def now(cls, sizes: Sizes, *, metallb: str) -> Self:
+        return cls(
+            ferrolb=present_version(),
+            metallb=metallb,
+            python=python(),
+            kubernetes=kubernetes(),
+            machine=machine(),
+            sizes=sizes,
+        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Done:
-    """What one step has measured, and under which circumstances."""
+    """What one step has measured."""
 
+    step: Step
     date: str
     """Of its start, UTC."""
     commit: str
-    metallb: str
-    """MetalLB's release, and its manifest's if that differs; empty in a run without it."""
     took_s: float
     others_cores: float
     """How many cores other programs kept busy meanwhile, on average."""
     samples: list[Sample]
 
 
+@dataclass(frozen=True, slots=True)
+class Run:
+    """The steps that were measured under the same circumstances."""
+
+    circumstances: Circumstances
+    done: dict[Step, Done] = field(default_factory=dict)
+
+    @classmethod
+    def read(cls, path: Path) -> Self:
+        first, _, others = path.read_bytes().partition(b"\n")
+        steps = msgspec.json.Decoder(Done).decode_lines(others)
+        return cls(msgspec.json.decode(first, type=Circumstances), {one.step: one for one in steps})
+
+    def write(self, path: Path) -> None:
+        """Replace the file in one step, so that an interruption loses nothing."""
+        lines = [self.circumstances, *(self.done[step] for step in sorted(self.done))]
+        path.parent.mkdir(parents=True, exist_ok=True)
+        new = path.with_suffix(".new")
+        new.write_bytes(msgspec.json.Encoder().encode_lines(lines))
+        new.replace(path)
+
+
 class Saved:
-    """The steps measured with this source code, these sizes, these versions and this machine."""
+    """Keeps a run in a folder after each step, so that it can be resumed."""
 
-    def __init__(self, root: Path, sizes: Sizes, *, metallb: str) -> None:
-        self.metallb = metallb
-        circumstances = json.dumps([machine(), python(), kubernetes(), asdict(sizes), metallb])
-        source = _source(Path(ferrolb.__file__).parent)
-        self._folder = root / _digest(circumstances.encode() + source)
+    def __init__(self, folder: Path, circumstances: Circumstances) -> None:
+        digest = hashlib.sha256(msgspec.json.encode(circumstances)).hexdigest()[:12]
+        self._path = folder / f"run-{digest}.jsonl"
+        self.run = _earlier_run(circumstances, self._path, PUBLISHED) or Run(circumstances)
 
-    def get(self, step: Step) -> Done | None:
-        """Return what the step has measured; None if it has no readable file."""
-        try:
-            return msgspec.json.decode(self._path(step).read_bytes(), type=Done)
-        except (FileNotFoundError, msgspec.DecodeError):
-            return None
-
-    def put(self, step: Step, done: Done) -> None:
-        """Keep the results, in place of earlier ones."""
-        self._folder.mkdir(parents=True, exist_ok=True)
-        self._path(step).write_bytes(msgspec.json.format(msgspec.json.encode(done)))
+    def put(self, done: Done) -> None:
+        """Keep a step's results, in place of earlier ones."""
+        self.run.done[done.step] = done
+        self.run.write(self._path)
 
     def drop(self, step: Step) -> None:
         """Delete the step's results, if there are any."""
-        self._path(step).unlink(missing_ok=True)
-
-    def _path(self, step: Step) -> Path:
-        return self._folder / f"{step}.json"
+        self.run.done.pop(step, None)
+        self.run.write(self._path)
 
 
-def source_digest() -> str:
-    """Return a text that changes with FerroLB's source code."""
-    return _digest(_source(Path(ferrolb.__file__).parent))
-
-
-def _source(package: Path) -> bytes:
-    return b"".join(path.read_bytes() for path in sorted(package.rglob("*.py")))
-
-
-def _digest(content: bytes) -> str:
-    return hashlib.sha256(content).hexdigest()[:12]
+def _earlier_run(circumstances: Circumstances, *paths: Path) -> Run | None:
+    for path in paths:
+        with suppress(FileNotFoundError, msgspec.DecodeError):
+            run = Run.read(path)
+            if run.circumstances == circumstances:
+                return run
+    return None

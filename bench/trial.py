@@ -36,7 +36,7 @@ class Sizes:
     """Of a figure, where one lab serves for all repetitions."""
     seconds: int = 30
     """Of a phase whose CPU time is measured."""
-    starved_seconds: int = 600
+    starved_seconds: int = 120
     server: Server = Server.REAL
     """For the cases that run on either."""
 
@@ -81,4 +81,5 @@ class Trial:
 
     def record(self, product: Product | None = None, /, **figures: float) -> None:
         """Add figures; a case that runs both products in one lab says whose they are."""
-        self.samples.extend(Sample(product or self.product, *pair) for pair in figures.items())
+        for figure, value in figures.items():
+            self.samples.append(Sample(product or self.product, figure, round(value, 4)))

@@ -30,6 +30,7 @@ _MANUAL: Final = (
     "SECURITY.md",
     "scripts/site",
     "bench/*.md",
+    "bench/results.jsonl",
     "bench/planned/results.jsonl",
     "bench/trouble/results.jsonl",
 )

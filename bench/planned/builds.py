@@ -7,12 +7,10 @@ from typing import Final, NamedTuple
 
 from tests.support.metallb_published import with_manifest
 
-import ferrolb
-from bench.machine import commit
 from bench.programs import BenchError
 from bench.real_nodes import build_image, pack_metallb, run
-from bench.saved import source_digest
 from bench.trial import Product
+from bench.versions import present_version
 from ferrolb.sandbox.oci import Image, ImageConfig, pack_layer, write_archive
 
 _SERVER: Final = Path(__file__).with_name("server.go")
@@ -39,7 +37,7 @@ def make_build(product: Product, folder: Path, *, image: Path | None) -> Build:
         digest = hashlib.sha256(image.read_bytes()).hexdigest()[:12]
         return Build(image, manifest, _tag(manifest), digest)
     archive, manifest = build_image(folder)
-    return Build(archive, manifest, f"{ferrolb.__version__} at commit {commit()}", source_digest())
+    return Build(archive, manifest, *present_version())
 
 
 def build_server(folder: Path) -> Path:

@@ -72,6 +72,6 @@ EVENTS: Final = {
     "replace": Event("Pods replaced on their nodes", _replace),
     "scale": Event("scaling 3, 1, 3", _scale),
     "abrupt": Event("a reboot, network first", _abrupt),
-    "night": Event("a patch night", _night),
+    "night": Event("rolling reboots", _night),
 }
 """Those that leave the replicas spread come first, which saves time."""

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from bench.trial import Product
+from bench.versions import Version
 
 PUBLISHED: Final = Path(__file__).with_name("results.jsonl")
 """The samples of the manual's table. With them, one row can be measured without the others."""
@@ -35,18 +36,16 @@ class Harm(msgspec.Struct, frozen=True):
         return f"new client {self.new} s, cached entry {self.cached} s, {self.broken} broken"
 
 
-class Sample(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+class Sample(msgspec.Struct, frozen=True, kw_only=True):
     """One run of one row."""
 
     row: str
     product: Product
-    release: str = ""
-    """Of MetalLB, in its samples."""
+    version: Version
+    """Of the product."""
     harm: Harm
     date: str
     commit: str
-    source: str
-    """A digest of FerroLB's code."""
     cores: int
     busy_cores: float
     """On average, by all labs and other programs."""

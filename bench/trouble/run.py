@@ -11,11 +11,11 @@ from typing import Final, NamedTuple
 from bench.machine import BusyTime, commit, machine
 from bench.progress import Progress
 from bench.run import compile_source
-from bench.saved import source_digest
 from bench.trial import Product
 from bench.trouble.results import Results, Sample
 from bench.trouble.reused_lab import ReusedLab
 from bench.trouble.rows import ROWS
+from bench.versions import Version, present_version
 
 LABS: Final = 8
 """Each takes 400 MB, and up to 50 of the kernel's 1,024 neighbour entries."""
@@ -43,13 +43,11 @@ class _Job(NamedTuple):
 def run(plan: Plan, results: Results) -> bool:
     """Complete the results; return whether every run gave its sample."""
     compile_source()
-    source, measured_commit, progress = source_digest(), commit(), Progress()
+    measured_commit, progress = commit(), Progress()
+    versions = {Product.FERROLB: present_version(), Product.METALLB: Version.released(plan.metallb)}
 
     def is_replaced(sample: Sample) -> bool:
-        if sample.product is Product.METALLB:
-            is_stale = sample.release != plan.metallb
-        else:
-            is_stale = sample.source != source
+        is_stale = sample.version != versions[sample.product]
         is_wanted = sample.row in plan.rows and sample.product in plan.products
         return is_wanted and (plan.is_anew or is_stale)
 
@@ -60,11 +58,10 @@ def run(plan: Plan, results: Results) -> bool:
         sample = Sample(
             row=job.row,
             product=job.product,
-            release=plan.metallb if job.product is Product.METALLB else "",
+            version=versions[job.product],
             harm=harm,
             date=f"{datetime.now(UTC):%Y-%m-%d}",
             commit=measured_commit,
-            source=source,
             cores=int(machine()["cores"]),
             busy_cores=round((after.machine_s - before.machine_s) / (after.at - before.at), 1),
         )

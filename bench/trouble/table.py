@@ -1,8 +1,6 @@
 """The table of the samples, with a verdict on each row."""
 
-import re
-from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from statistics import mean, median_high
 from typing import Final
 
@@ -10,23 +8,18 @@ from bench.trial import Product
 from bench.trouble.results import Harm, Outage, Results, Sample
 from bench.trouble.rows import ROWS
 from bench.trouble.scene import CONNECTIONS
+from bench.versions import only_name
 
 TOLERANCE_S: Final = 1.0
 
-_SECTION: Final = re.compile(r"(?<=<!-- trouble -->\n).*?(?=<!-- end of trouble -->)", re.DOTALL)
 _HEAD: Final = (
     "| FerroLB / MetalLB | `--row` | new client, s | cached entry, s "
     f"| broken, of {CONNECTIONS} |\n|---|---|---|---|---|"
 )
 
 
-def with_table(page: str, results: Results) -> str:
-    """Return the page with the table of all rows between its markers."""
-    return _SECTION.sub(lambda _: f"\n{to_table(results, list(ROWS))}\n\n", page)
-
-
 def to_table(results: Results, rows: Sequence[str]) -> str:
-    """Return the table, the cause of each worse row, and the circumstances."""
+    """Return the table, and the cause of each worse row."""
     lines, causes = [_HEAD], []
     for name in rows:
         row = ROWS[name]
@@ -39,8 +32,12 @@ def to_table(results: Results, rows: Sequence[str]) -> str:
         lines.append(f"| {row.label} | `{name}` | {' | '.join(cells)} |")
         if any(worse):
             causes.append(f"- **Worse: `{name}`.** {row.cause or 'The cause is not known.'}")
-    parts = (lines, causes, list(_circumstances(results, rows)))
-    return "\n\n".join("\n".join(part) for part in parts if part)
+    return "\n\n".join("\n".join(part) for part in (lines, causes) if part)
+
+
+def to_versions(results: Results) -> str:
+    """Return a sentence for each product: its version, and how it was measured."""
+    return "\n".join(_circumstances(results, product) for product in Product)
 
 
 def median_harm(samples: Sequence[Sample]) -> Harm | None:
@@ -71,31 +68,10 @@ def _texts(harm: Harm | None) -> list[str]:
     return 3 * ["?"] if harm is None else [str(harm.new), str(harm.cached), str(harm.broken)]
 
 
-def _circumstances(results: Results, rows: Sequence[str]) -> Iterator[str]:
-    for product in Product:
-        by_row = [results.of(row, product) for row in rows]
-        if not (samples := [sample for of_row in by_row for sample in of_row]):
-            continue
-        least, most = min(map(len, by_row)), max(map(len, by_row))
-        runs = str(most) if least == most else f"{least} to {most}"
-        when = " and ".join(sorted({sample.date for sample in samples}))
-        if product is Product.FERROLB:
-            when += f" at commit {' and '.join(sorted({sample.commit for sample in samples}))}"
-        else:
-            when += f" with {_releases(samples)}"
-        busy, cores = mean(one.busy_cores for one in samples), mean(one.cores for one in samples)
-        yield (
-            f"{product}: {runs} runs of each row, on {when}. "
-            f"The machine's CPU was {100 * busy / cores:.0f} % busy."
-        )
-
-
-def _releases(samples: Sequence[Sample]) -> str:
-    """Return MetalLB's release in most samples, and each other one with its rows."""
-    counts = Counter(sample.release for sample in samples)
-    usual, *others = (release for release, _ in counts.most_common())
-    texts = [usual]
-    for release in others:
-        rows = sorted({f"`{sample.row}`" for sample in samples if sample.release == release})
-        texts.append(f"{', '.join(rows)} with {release}")
-    return "; ".join(texts)
+def _circumstances(results: Results, product: Product) -> str:
+    samples = [sample for sample in results.samples if sample.product is product]
+    name = only_name((sample.version for sample in samples), table="the table of `trouble`")
+    counts = [len(results.of(row, product)) for row in ROWS]
+    runs = " to ".join(map(str, sorted({min(counts), max(counts)})))
+    busy = mean(one.busy_cores / one.cores for one in samples) if samples else 0
+    return f"{product} {name}: runs of each row: {runs}; the CPU was {100 * busy:.0f} % busy."

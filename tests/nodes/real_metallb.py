@@ -1,8 +1,9 @@
 """MetalLB itself on real nodes.
 
 `FERROLB_METALLB_DIR` names a folder with the files `controller` and `speaker`, copied out of
-MetalLB's images. Both are linked statically, so an image needs nothing else. They are installed
-by their release's manifest. If that is not here, the newest earlier one gets their images.
+MetalLB's images or built. Both must be linked statically, since an image holds nothing else. They
+are installed by their release's manifest. If that is not here, the newest earlier one gets their
+images.
 """
 
 import os
@@ -15,7 +16,8 @@ from typing import Any
 
 import pytest
 import yaml
-from bench.programs import BenchError, metallb_version
+from bench.programs import BenchError, metallb_program, metallb_version
+from elftools.elf.elffile import ELFFile
 from tests.nodes.conftest import MACHINE, wait_installed
 from tests.nodes.metallb_manifests import objects_of, wait_webhooks
 from tests.support.lab_cluster import LabCluster
@@ -54,13 +56,21 @@ def write_metallb_images(folder: Path) -> Path:
     images = []
     for program, name in IMAGES.items():
         with tempfile.TemporaryDirectory() as root:
-            shutil.copy(Path(os.environ["FERROLB_METALLB_DIR"], program), root)
+            shutil.copy(_static_program(program), Path(root, program))
             Path(root, program).chmod(0o755)
             layer = pack_layer(Path(root), compression=0)
         config = ImageConfig(architecture=MACHINE, entrypoint=[f"/{program}"])
         images.append(Image(names=[name], layers=[layer], config=config))
     write_archive(folder / "metallb.tar", images)
     return folder / "metallb.tar"
+
+
+def _static_program(name: str) -> Path:
+    program = metallb_program(name)
+    with program.open("rb") as file:
+        if any(ELFFile(file).iter_segments("PT_INTERP")):
+            raise BenchError(f"{program} is linked dynamically: build it with CGO_ENABLED=0")
+    return program
 
 
 def install_metallb(cluster: LabCluster) -> None:

@@ -1,22 +1,27 @@
 """What the page concludes from the samples."""
 
+from dataclasses import replace
+from pathlib import Path
+
 import pytest
 from bench.cases import Step
-from bench.page import to_pages
-from bench.saved import Done
-from bench.trial import Product, Sample, Sizes
+from bench.pages import Samples, to_pages
+from bench.saved import Done, Run
+from bench.trial import Product, Sample
 
 pytestmark = pytest.mark.manual
+
+PUBLISHED = Samples.published()
 
 
 def page_of(figure, ours, theirs):
     """Return both pages for one figure of the case `speakers`."""
     samples = [Sample(Product.FERROLB, figure, value) for value in ours]
     samples += [Sample(Product.METALLB, figure, value) for value in theirs]
-    done = Done(
-        date="2026-01-01", commit="abc", metallb="v1", took_s=1, others_cores=0, samples=samples
-    )
-    return "".join(to_pages({Step("speakers", Product.FERROLB, 1): done}, [], Sizes()))
+    step = Step("speakers", Product.FERROLB, 1)
+    done = Done(step=step, date="", commit="", took_s=1, others_cores=0, samples=samples)
+    run = Run(PUBLISHED.run.circumstances, {step: done})
+    return "".join(to_pages(replace(PUBLISHED, run=run), Path("page.md")).values())
 
 
 def cells(page, label):

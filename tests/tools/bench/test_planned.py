@@ -15,8 +15,8 @@ from bench.planned.builds import Build, build_server
 from bench.planned.client import Client
 from bench.planned.columns import COLUMNS
 from bench.planned.notes import Kind
-from bench.planned.results import PUBLISHED, Results, Sample
-from bench.planned.table import to_parts, to_report, with_tables
+from bench.planned.results import Results, Sample
+from bench.planned.table import to_parts, to_report
 from bench.planned.targets import targets_of
 from click.testing import CliRunner
 
@@ -44,7 +44,7 @@ def sample(column, lost=None, *, event="night", source="present", warnings=()):
 
 def night_cells(samples, family, row="BGP, `Local`"):
     lines = to_parts(samples)[family].splitlines()
-    [line] = (line for line in lines if line.startswith(f"| a patch night | {row} |"))
+    [line] = (line for line in lines if line.startswith(f"| rolling reboots | {row} |"))
     return [cell.strip() for cell in line.split("|")[3:-1]]
 
 
@@ -226,11 +226,3 @@ def test_an_impossible_choice_is_refused(words, complaint, monkeypatch):
     result = CliRunner().invoke(command.main, words, env={"FERROLB_METALLB_DIR": None})
     assert result.exit_code == 2
     assert complaint in result.output
-
-
-@pytest.mark.manual
-@pytest.mark.parametrize("name", ["benchmarks.md", "measurements.md"])
-def test_the_manual_shows_the_published_samples(name):
-    page = command.PAGE.with_name(name).read_text()
-    assert "| a patch night |" in page
-    assert with_tables(page, Results(PUBLISHED).read()) == page

@@ -1,13 +1,15 @@
 """A whole run, with cases that take no time: what it keeps, resumes and publishes."""
 
 import re
+import shutil
 from dataclasses import replace
 from functools import partial
 
 import pytest
 from bench import __main__ as command
-from bench import saved
+from bench import saved, versions
 from bench.cases import CASES
+from bench.planned import results as planned
 from bench.programs import ROOT, BenchError
 from bench.rows import HEADLINES, SECTIONS
 from click.testing import CliRunner
@@ -18,9 +20,10 @@ from tests.support.metallb_published import with_manifest
 class Bench:
     """MetalLB's figures are all 4. FerroLB's are 1, 6 and 11 in the runs of a case."""
 
-    def __init__(self, folder):
-        self.page, self.results = folder / "page.md", folder / "results"
-        self.measurements = folder / "measurements.md"
+    def __init__(self, folder, manual):
+        self.results = folder / "results"
+        self.page = manual / "docs" / "benchmarks.md"
+        self.measurements = manual / "docs" / "measurements.md"
         self.measured: list[str] = []
         self.broken = ""
 
@@ -43,15 +46,15 @@ def install_kubernetes(folder, version):
 
 
 @pytest.fixture
-def bench(tmp_path, monkeypatch):
-    bench = Bench(tmp_path)
+def bench(tmp_path, manual, monkeypatch):
+    bench = Bench(tmp_path, manual)
+    planned.PUBLISHED.unlink()  # of other versions, so the README's table would be refused
     monkeypatch.setenv("FERROLB_METALLB_DIR", str(tmp_path))
     monkeypatch.setenv("KUBEBUILDER_ASSETS", str(tmp_path))
     write_metallb_programs(tmp_path)
     for name in ("kube-apiserver", "etcd"):
         (tmp_path / name).touch(0o755)
     install_kubernetes(tmp_path, "v1.34.3")
-    monkeypatch.setattr(command, "PAGE", bench.page)
     for name, case in CASES.items():
         monkeypatch.setitem(CASES, name, replace(case, measure=partial(bench.measure, name)))
     return bench
@@ -60,7 +63,7 @@ def bench(tmp_path, monkeypatch):
 def test_each_row_is_on_one_of_the_two_pages(bench):
     assert bench.run().exit_code == 0
     first, trouble = bench.page.read_text().split("## Ordinary trouble")
-    assert first.count("\n| ") == 1 + len(HEADLINES) == 19
+    assert first.count("\n| ") == 1 + len(HEADLINES) == 22
     assert "a node dies](measurements.md#failover) | 1 ms | 4 ms | 0.25 | FerroLB |" in first
     assert "| `death` |" in trouble
     second = bench.measurements.read_text()
@@ -85,9 +88,16 @@ def test_the_pages_have_each_heading_that_the_manual_links_to(bench):
 def test_a_step_that_fails_is_left_out_and_alone_is_repeated(bench):
     result = bench.run(broken="failover MetalLB")
     assert (result.exit_code, "no lab" in result.output) == (1, True)
-    assert "Not measured: failover-MetalLB-1." in bench.page.read_text()
+    assert "#failover) | 1 ms |  |  |  |" in bench.page.read_text()
     assert (bench.run().exit_code, bench.measured) == (0, ["failover MetalLB"])
-    assert "Not measured" not in bench.page.read_text()
+    assert "#failover) | 1 ms | 4 ms |" in bench.page.read_text()
+
+
+def test_a_run_resumes_from_the_committed_samples(bench):
+    bench.run(broken="failover MetalLB")
+    shutil.rmtree(bench.results)
+    bench.run()
+    assert bench.measured == ["failover MetalLB"]
 
 
 def test_a_single_case_is_measured_again_by_turns_and_serves_the_whole_run(bench):
@@ -99,23 +109,31 @@ def test_a_single_case_is_measured_again_by_turns_and_serves_the_whole_run(bench
 
 
 def test_only_a_whole_run_beside_metallb_replaces_the_page(bench, monkeypatch):
+    published = (bench.page, bench.measurements, saved.PUBLISHED)
+    before = [path.read_text() for path in published]
     for option in ("--quick", "--dev-server", "--case=bgp"):
         bench.run(option)
     monkeypatch.delenv("FERROLB_METALLB_DIR")
     bench.run()
-    assert not bench.page.exists()
-    assert not bench.measurements.exists()
+    assert [path.read_text() for path in published] == before
+
+
+def test_a_named_page_shows_any_run(bench, tmp_path):
+    bench.run("--quick", "--case=failover", f"--page={tmp_path / 'page.md'}")
+    assert "#failover) | 1 ms | 4 ms |" in (tmp_path / "page.md").read_text()
+    assert "Controller, 20 Services" in (tmp_path / "measurements.md").read_text()
 
 
 def test_results_of_other_code_or_sizes_and_damaged_files_are_not_used(bench, monkeypatch):
     bench.run("--runs=1")
     everything = bench.measured
-    next(bench.results.glob("*/*.json")).write_text("{")
-    bench.run("--runs=1")
-    assert len(bench.measured) == 1
     bench.run("--quick")
     assert bench.measured == everything
-    monkeypatch.setattr(saved, "_source", lambda _: b"changed")
+    for path in bench.results.iterdir():
+        path.write_text("{")
+    bench.run("--quick")
+    assert bench.measured == everything
+    monkeypatch.setattr(versions, "_source", lambda _: b"changed")
     bench.run("--quick")
     assert bench.measured == everything
 
@@ -135,8 +153,8 @@ def test_another_metallb_is_measured_again_and_named_on_the_pages(bench, tmp_pat
     write_metallb_programs(tmp_path, "1.2.4")
     bench.run()
     assert bench.measured == everything
-    assert f"beside MetalLB {with_manifest('v1.2.4')}," in bench.page.read_text()
-    assert f"with MetalLB {with_manifest('v1.2.4')}," in bench.measurements.read_text()
+    assert f"beside MetalLB {with_manifest('v1.2.4')}." in bench.page.read_text()
+    assert f"and MetalLB {with_manifest('v1.2.4')}," in bench.measurements.read_text()
 
 
 def test_a_metallb_without_a_version_is_refused(bench, tmp_path):

@@ -5,14 +5,13 @@ from dataclasses import replace
 
 import pytest
 from bench import __main__ as command
-from bench import saved
+from bench import versions
 from bench.programs import BenchError
 from bench.trial import Product
-from bench.trouble.chart import CHART, to_chart
-from bench.trouble.results import PUBLISHED, Harm, Outage, Results
+from bench.trouble.chart import to_chart
+from bench.trouble.results import Harm, Outage, Results
 from bench.trouble.reused_lab import ReusedLab
 from bench.trouble.rows import ROWS
-from bench.trouble.table import with_table
 from click.testing import CliRunner
 from tests.fakes.metallb_programs import write_metallb_programs
 from tests.support.repetitions import IS_LONG
@@ -63,19 +62,15 @@ def test_a_worse_median_is_marked_and_listed(measure, ours, cells):
 def test_a_run_resumes_and_new_code_repeats_only_ferrolbs_half(measure, monkeypatch):
     assert measure([harm(), None, harm()])[1].exit_code == 1
     assert measure([harm()])[0] == ["FerroLB"]
-    monkeypatch.setattr(saved, "_source", lambda _: b"changed")
+    monkeypatch.setattr(versions, "_source", lambda _: b"changed")
     assert measure(3 * [harm()])[0] == 3 * ["FerroLB"]
     assert measure([], "--anew", "--product=metallb")[0] == 3 * ["MetalLB"]
 
 
-def test_a_row_keeps_its_release_of_metallb_until_it_is_measured_with_another(measure, tmp_path):
-    more_rows = ("--row=nothing", "--row=api-away")
-    measure([], "--product=metallb", *more_rows)
+def test_another_metallb_repeats_only_its_half(measure, tmp_path):
+    measure(3 * [harm()])
     write_metallb_programs(tmp_path, "1.2.4")
-    assert " with v1.2.3. " in measure([], "--kept-only")[1].output
-    assert measure([], "--product=metallb")[0] == 3 * ["MetalLB"]
-    _, result = measure([], "--kept-only", *more_rows)
-    assert " with v1.2.3; `death` with v1.2.4. " in result.output
+    assert measure([])[0] == 3 * ["MetalLB"]
 
 
 @pytest.mark.alone
@@ -89,14 +84,6 @@ def test_clients_see_an_outage_and_the_next_row_in_that_lab_has_none():
         )
     assert (struck.new.lasts, struck.cached.lasts, struck.broken) == (True, True, 10)
     assert control == harm(0, 0, 0)
-
-
-@pytest.mark.manual
-def test_the_manual_shows_every_row_with_the_published_samples():
-    page = command.PAGE.read_text()
-    assert "| `death` |" in page
-    assert with_table(page, Results(PUBLISHED)) == page
-    assert to_chart(Results(PUBLISHED)) == CHART.read_text()
 
 
 def test_only_an_outage_that_does_not_end_is_an_arrow(measure, tmp_path):

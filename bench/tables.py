@@ -1,16 +1,13 @@
-"""Fills the templates `benchmarks.md` and `measurements.md` with the results and the sizes."""
+"""The samples of the ordinary cases as tables, with a verdict on each row."""
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
-from pathlib import Path
 from statistics import median
-from typing import Final, NamedTuple
+from typing import Final
 
-from bench.cases import Step
-from bench.machine import kubernetes, machine, python
 from bench.rows import HEADLINES, SECTIONS, Row
-from bench.saved import Done
-from bench.trial import Product, Sizes
+from bench.saved import Run
+from bench.trial import Product
 
 _NOISE_RATIO: Final = 1.2
 """Single samples that differ by no more than this factor show no winner."""
@@ -53,66 +50,48 @@ class _Line:
         ]
 
 
-class Pages(NamedTuple):
-    """The texts of both pages. Each row is on one of them."""
-
-    benchmarks: str
-    measurements: str
-
-
-def to_tables(done: Mapping[Step, Done], sizes: Sizes, cases: Collection[str]) -> str:
+def to_tables(run: Run, cases: Collection[str]) -> str:
     """Return a table of all rows for each of these cases."""
     return "\n\n".join(
-        _table(_title(case, sizes), list(_lines(done, case))) for case in SECTIONS if case in cases
+        _table(_title(run, case), list(_lines(run, case))) for case in SECTIONS if case in cases
     )
 
 
-def to_pages(done: Mapping[Step, Done], missing: Sequence[Step], sizes: Sizes) -> Pages:
-    """Return both pages; at least one step must be done."""
-    lacking = f"\n\nNot measured: {', '.join(map(str, missing))}." if missing else ""
-    fields = {
-        "headlines": _headline_table(done, sizes) + lacking,
-        "tables": {case: _detail_table(done, sizes, case) for case in SECTIONS},
-        **_circumstances(done.values()),
-        **asdict(sizes),
-    }
-    return Pages(_fill("benchmarks.md", fields), _fill("measurements.md", fields))
-
-
-def _fill(template: str, fields: Mapping[str, object]) -> str:
-    return Path(__file__).with_name(template).read_text(encoding="utf-8").format_map(fields)
-
-
-def _circumstances(results: Collection[Done]) -> dict[str, object]:
-    took_s = sum(result.took_s for result in results)
-    return {
-        "date": min(result.date for result in results),
-        "commit": " and ".join(sorted({result.commit for result in results})),
-        "metallb": " and ".join(sorted({result.metallb for result in results})) or "(not measured)",
-        "minutes": took_s / 60,
-        "others_cores": sum(result.others_cores * result.took_s for result in results) / took_s,
-        "python": python(),
-        "kubernetes": kubernetes(),
-        **machine(),
-    }
-
-
-def _headline_table(done: Mapping[Step, Done], sizes: Sizes) -> str:
+def headline_table(run: Run) -> str:
+    """Return the rows of `benchmarks.md`."""
     lines = []
     for (case, figure), label in HEADLINES.items():
-        [line] = (line for line in _lines(done, case) if line.row.figure == figure)
-        link = f"[{label.format_map(asdict(sizes))}](measurements.md#{SECTIONS[case].anchor})"
+        line = _line(run, case, figure)
+        link = f"[{_with_sizes(label, run)}](measurements.md#{SECTIONS[case].anchor})"
         lines.append(replace(line, row=replace(line.row, label=link)))
     return _table("less is better", lines) + _loss_reasons(lines)
 
 
-def _detail_table(done: Mapping[Step, Done], sizes: Sizes, case: str) -> str:
-    lines = [line for line in _lines(done, case) if (case, line.row.figure) not in HEADLINES]
-    return _table(_title(case, sizes), lines) + _loss_reasons(lines)
+def detail_table(run: Run, case: str) -> str:
+    """Return the rows of a case that are no headlines."""
+    lines = [line for line in _lines(run, case) if (case, line.row.figure) not in HEADLINES]
+    return _table(_title(run, case), lines) + _loss_reasons(lines)
 
 
-def _title(case: str, sizes: Sizes) -> str:
-    return SECTIONS[case].title.format_map(asdict(sizes))
+def median_cells(run: Run, case: str, figure: str) -> list[str]:
+    """Return FerroLB's and MetalLB's figure of one row, without their ranges."""
+    line = _line(run, case, figure)
+    return [
+        _cell([median(values)], line.row.unit) if values else "not measured"
+        for values in (line.ours, line.theirs)
+    ]
+
+
+def table_row(cells: Sequence[str]) -> str:
+    return f"| {' | '.join(cells)} |"
+
+
+def _title(run: Run, case: str) -> str:
+    return _with_sizes(SECTIONS[case].title, run)
+
+
+def _with_sizes(text: str, run: Run) -> str:
+    return text.format_map(asdict(run.circumstances.sizes))
 
 
 def _table(title: str, lines: Sequence[_Line]) -> str:
@@ -121,7 +100,7 @@ def _table(title: str, lines: Sequence[_Line]) -> str:
     if any(line.theirs for line in lines):
         head += ["MetalLB", "ratio", "winner"]
     rows = ([line.row.label, *line.comparison()][: len(head)] for line in lines)
-    return "\n".join([_table_row(head), "|---" * len(head) + "|", *map(_table_row, rows)])
+    return "\n".join([table_row(head), "|---" * len(head) + "|", *map(table_row, rows)])
 
 
 def _loss_reasons(lines: Sequence[_Line]) -> str:
@@ -130,9 +109,14 @@ def _loss_reasons(lines: Sequence[_Line]) -> str:
     return f"\n\nWhy MetalLB wins:\n\n{reasons}" if reasons else ""
 
 
-def _lines(done: Mapping[Step, Done], case: str) -> Iterator[_Line]:
+def _line(run: Run, case: str, figure: str) -> _Line:
+    [line] = (line for line in _lines(run, case) if line.row.figure == figure)
+    return line
+
+
+def _lines(run: Run, case: str) -> Iterator[_Line]:
     values: dict[tuple[Product, str], list[float]] = {}
-    for step, result in done.items():
+    for step, result in run.done.items():
         for product, figure, value in result.samples if step.case == case else ():
             values.setdefault((product, figure), []).append(value)
     for row in SECTIONS[case].rows:
@@ -146,10 +130,6 @@ def _is_clearly_less(values: Sequence[float], others: Sequence[float]) -> bool:
     is_repeated = len(values) > 1 and len(others) > 1
     least_ratio = _MARGIN_RATIO if is_repeated else _NOISE_RATIO
     return median(others) > least_ratio * median(values)
-
-
-def _table_row(cells: Sequence[str]) -> str:
-    return f"| {' | '.join(cells)} |"
 
 
 def _cell(values: Sequence[float], unit: str) -> str:

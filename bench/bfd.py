@@ -14,6 +14,7 @@ from typing import Final, TextIO
 import click
 
 from bench.bfd_lab import bfd_lab, cpu_limit
+from bench.tables import table_row
 
 _STRAINS: Final = {
     "busy": ("all cores busy", 50, 2000, 60),
@@ -83,7 +84,7 @@ def page(outputs: tuple[TextIO, ...]) -> None:
     click.echo("| BFD | flaps | machine busy |\n|---|---|---|")
     for line in (line for output in outputs for line in output):
         if cells := json.loads(line).get("row"):
-            click.echo(f"| {' | '.join(cells)} |")
+            click.echo(table_row(cells))
 
 
 def _ticks() -> tuple[int, int]:

@@ -8,6 +8,7 @@ from bench.planned.columns import COLUMNS
 from bench.planned.events import EVENTS
 from bench.planned.results import Sample
 from bench.planned.targets import APPLICATIONS, POLICIES, PROTOCOLS, Target
+from bench.tables import table_row
 from bench.trial import Product
 from bench.versions import Version, only_name
 
@@ -53,7 +54,7 @@ def to_report(sample: Sample) -> str:
 def _table(samples: Sequence[Sample], family: int) -> str:
     columns = _measured(samples) or list(COLUMNS)
     head = ["event", f"IPv{family}", *(COLUMNS[column].label for column in columns)]
-    lines = [_row(head), "|---" * len(head) + "|"]
+    lines = [table_row(head), "|---" * len(head) + "|"]
     for event, policy, protocol in product(reversed(EVENTS), POLICIES, PROTOCOLS):
         lost = {
             column: lost_requests(
@@ -65,7 +66,7 @@ def _table(samples: Sequence[Sample], family: int) -> str:
             _cell(lost[column], lost["metallb"]) if _runs(samples, column, event) else "?"
             for column in columns
         ]
-        lines.append(_row([EVENTS[event].label, f"{PROTOCOLS[protocol]}, `{policy}`", *cells]))
+        lines.append(table_row([EVENTS[event].label, f"{PROTOCOLS[protocol]}, `{policy}`", *cells]))
     return "\n".join(lines)
 
 
@@ -86,7 +87,7 @@ def _cell(totals: Sequence[int], theirs: Sequence[int]) -> str:
 
 def _circumstances(samples: Sequence[Sample]) -> Iterator[str]:
     head = ["column", "`--column`", "runs of each event", "busy cores", "Warnings"]
-    yield _row(head)
+    yield table_row(head)
     yield "|---" * len(head) + "|"
     for name in _measured(samples):
         own = [sample for sample in samples if sample.column == name]
@@ -95,13 +96,9 @@ def _circumstances(samples: Sequence[Sample]) -> Iterator[str]:
         cores = _span(sample.cores for sample in own)
         warnings = sum(len(sample.warnings) for sample in own)
         cells = [runs, f"{busy} of {cores}", str(warnings)]
-        yield _row([COLUMNS[name].label, f"`{name}`", *cells])
+        yield table_row([COLUMNS[name].label, f"`{name}`", *cells])
 
 
 def _span(values: Iterable[float]) -> str:
     least, *greater = sorted(set(values))
     return f"{least} to {greater[-1]}" if greater else str(least)
-
-
-def _row(cells: Sequence[str]) -> str:
-    return f"| {' | '.join(cells)} |"

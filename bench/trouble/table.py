@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from statistics import mean, median_high
 from typing import Final
 
+from bench.tables import table_row
 from bench.trial import Product
 from bench.trouble.results import Harm, Outage, Results, Sample
 from bench.trouble.rows import ROWS
@@ -29,7 +30,7 @@ def to_table(results: Results, rows: Sequence[str]) -> str:
             f"**{our} / {their}**" if is_worse else f"{our} / {their}"
             for our, their, is_worse in zip(_texts(ours), _texts(theirs), worse, strict=True)
         ]
-        lines.append(f"| {row.label} | `{name}` | {' | '.join(cells)} |")
+        lines.append(table_row([row.label, f"`{name}`", *cells]))
         if any(worse):
             causes.append(f"- **Worse: `{name}`.** {row.cause or 'The cause is not known.'}")
     return "\n\n".join("\n".join(part) for part in (lines, causes) if part)

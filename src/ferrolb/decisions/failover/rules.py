@@ -73,7 +73,6 @@ def by_record(ctx: Context, ev: Evaluation) -> Announce | Withhold:
         return _drop_moved_addresses(ctx, ev, election, decision)
     if not is_waiting(announcement.state):
         announcement.enter(Standby())
-        ctx.groups.align(ev.group, now=ev.now)  # if groups were joined, this is the handover
     decision = as_successor(ctx, ev, record, election)
     if isinstance(announcement.state, StandingIn):
         ctx.groups.align(ev.group, now=ev.now)  # its answers put a new address on the owner

@@ -85,6 +85,15 @@ def test_a_node_that_was_frozen_learns_of_a_takeover_before_it_makes_its_own():
     assert faults_of(Case(Setup(nodes=4, network=Network.SUPPRESSING, seed=83925), events)) == []
 
 
+def test_a_node_that_was_frozen_waits_a_whole_lifetime_for_the_address_of_an_absent_one():
+    world, owner = started(nodes=2)
+    (other,) = (node for node in world.nodes.values() if node is not owner)
+    world.strike(other, "paused", 22.0)
+    world.after(21.0, world.strike, owner, "stopped")
+    assert time_to_move(world, VIP, within_s=60.0) == pytest.approx(22 + LIFETIME_S + 2, abs=0.5)
+    assert world.doubles == []
+
+
 @pytest.mark.parametrize("nodes", [2, 3])
 @pytest.mark.parametrize(
     ("effect", "least_s", "most_s"),

@@ -148,6 +148,13 @@ def the_address_of_a_hanging_program_expires(pair):
     return "long pause" in pair.events and pair.outage_s < pair.delay_s + 20 - LIFETIME_S
 
 
+@OUTAGES.stated("vip.md", "frozen on all other nodes meanwhile, they wait for up to 17 s after")
+def the_only_successor_was_frozen(pair):
+    is_absent = not {"long crash", "long pause"}.isdisjoint(pair.on_owner)
+    was_frozen = len(pair.world.nodes) == 2 and "long pause" in pair.on_others
+    return is_absent and was_frozen and pair.outage_s < LIFETIME_S + 2
+
+
 @OUTAGES.stated("protocols/failover.md", "The only successor dies while the former owner is cut")
 def the_former_owner_has_missed_the_takeover(pair):
     is_cut_off = not CUTS.isdisjoint(pair.on_owner)

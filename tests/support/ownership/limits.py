@@ -209,6 +209,16 @@ def no_speaker_hears_that_the_node_drops_the_traffic(breach):
     return breach.is_outage and breach.drops(breach.node) and _have_never_met(breach)
 
 
+@LIMITS.stated(DETAILS, "and the gossip is cut before the forwarding check has acted")
+def the_gossip_is_cut_before_the_check_acts(breach):
+    return breach.is_outage and any(
+        cut.at < drop.at + CHECK_S
+        for cut in breach.gossip_cuts()
+        for drop in breach.drops(breach.node)
+        if drop.kind in {"no-rules", "no-forwarding", "no-overlay"}
+    )
+
+
 @LIMITS.stated(DETAILS, "No speaker has the API server, and the owner loses its Pod")
 def no_speaker_learns_that_the_pod_is_gone(breach):
     able = [name for name in breach.others if not breach.steps("no-endpoint", on=name)]
@@ -278,6 +288,14 @@ def the_gossip_is_cut_and_the_switch_hides_frames(breach):
 def a_dispute_without_gossip_takes_a_moment(breach):
     """Each hears the other with its next announcement, which comes within 1.1 s."""
     return breach.what == "answered twice" and breach.gossip_cuts() and breach.lasts_s < 3.2
+
+
+@LIMITS.stated(DETAILS, "which looks like a speaker's exit, and a node regains NDP meanwhile")
+def a_node_regains_ndp_behind_a_rejecting_firewall(breach):
+    rejects = [cut for cut in breach.gossip_cuts() if cut.kind == "reject"]
+    repairs = [step.end for step in breach.past("no-ndp") if step.end <= breach.at < step.end + 6]
+    is_meanwhile = any(cut.at <= at for cut in rejects for at in repairs)
+    return breach.what == "answered twice" and is_meanwhile
 
 
 @LIMITS.stated(DETAILS, "Speakers have never met in the gossip | even in maintenance")

@@ -164,6 +164,14 @@ def no_probe_is_conclusive(breach):
     return breach.setup.is_local or is_hidden or len(helpers) < 2 or not homes
 
 
+@LIMITS.stated("forwarding.md", "for an IP family in which the nodes have no addresses on a common")
+def no_probe_has_a_source_address(breach):
+    drops = breach.drops(breach.node)
+    needs_probes = drops and all(step.kind == "no-rules" for step in drops)
+    has_no_source = isinstance(breach.ip, IPv6Address) and not breach.setup.has_ipv6
+    return breach.is_outage and needs_probes and has_no_source
+
+
 @LIMITS.stated("forwarding.md", "if the node has never passed the check")
 def the_node_has_not_passed_the_check(breach):
     """Its speaker has started or its link has returned, and the fault had not been reported."""

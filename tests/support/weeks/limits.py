@@ -118,6 +118,24 @@ def pod_lost_without_the_api_server(breach, world):
 
 
 @LIMITS.stated(
+    "protocols/failover.md", "The only successor dies while the former owner is cut off"
+)
+def former_owner_has_missed_the_takeover(breach, world):
+    """No node is left that could tell it."""
+    if breach.fault is not Fault.CACHED_CLIENT:
+        return False
+    answering = world.clients_of(breach.workload).answers
+    others = (world.machines[node] for node in world.machines.keys() - answering)
+    return all(machine.is_silent for machine in others) and any(
+        cut.began < death.began <= cut.ended
+        for owner in answering
+        for cut in _today(world, owner, Trouble.CUT)
+        for successor in breach.nodes
+        for death in _today(world, successor, *SILENT)
+    )
+
+
+@LIMITS.stated(
     "bgp.md", "Without [BFD](bfd.md), a router keeps a dead node's routes for the hold time."
 )
 def dead_node_without_bfd(breach, world):

@@ -318,6 +318,11 @@ def speakers_have_never_met(breach):
     return breach.what in {"answered twice", "in maintenance"} and _have_never_met(breach)
 
 
+@LIMITS.stated(DETAILS, "stops gossiping | 0.5 s | as in the row above, unless the owner still")
+def an_owner_in_maintenance_cannot_hand_over_without_gossip(breach):
+    return breach.what == "in maintenance" and breach.gossip_cuts(within_s=0.0)
+
+
 @LIMITS.stated(DETAILS, "A client waits, and no speaker can stand in.")
 def no_speaker_can_stand_in(breach):
     """All speakers have restarted, and that of the owner is still missing."""

@@ -23,7 +23,7 @@ from functools import cached_property
 from math import inf
 
 from tests.support.ownership.events import is_fault
-from tests.support.ownership.limits import LIMITS, Breach
+from tests.support.ownership.limits import HANG_S, LIMITS, Breach
 from tests.support.ownership.nodes import ANNOTATIONS
 from tests.support.ownership.process import START_S
 from tests.support.ownership.run import Run, Sighting
@@ -183,4 +183,6 @@ def _changes(story):
     ends = [step for step in story.steps if step.kind in {"restart", "crash"}]
     if any(step.seconds > story.setup.grace_s for step in ends):
         edges += (step.at + story.setup.grace_s for step in ends)
+    hangs = (step for step in story.steps if step.kind == "pause" and step.seconds > HANG_S)
+    edges += (step.at + HANG_S for step in hangs)
     return [at + delay for at in edges for delay in delays if at + delay < inf]

@@ -17,11 +17,20 @@ DETAILS = "protocols/failover.md"
 REJOIN_S = 5.0
 """The sides of a partition find each other within this time after its end."""
 
+MERGE_S = 10.0
+"""Then all speakers agree on the records again."""
+
+HANG_S = 12.5
+"""The gossip notices a hanging speaker within 2.5 s, which then keeps its addresses for 10 s."""
+
 CHECK_S = 10.0
 """The "several seconds" of the forwarding check."""
 
 CONFIRM_S = 4.0
 """A speaker reports a fault of its own node once it has lasted 3 s, in the next round."""
+
+ANNOUNCING_S = 4.4
+"""From the first gratuitous frame of a series to the last."""
 
 FIRST_HOST_S = 15.0
 """From a speaker's start until its forwarding check has asked each known host."""
@@ -55,6 +64,15 @@ class Breach(NamedTuple):
     @property
     def is_outage(self):
         return self.what in {"unserved", "unanswered"}
+
+    @property
+    def lacks_source(self):
+        """Whether no node has an address from which to probe this one."""
+        return isinstance(self.ip, IPv6Address) and not self.setup.has_ipv6
+
+    @property
+    def has_no_probes(self):
+        return self.lacks_source or self.setup.network is Network.ISOLATED
 
     @property
     def others(self):
@@ -168,8 +186,7 @@ def no_probe_is_conclusive(breach):
 def no_probe_has_a_source_address(breach):
     drops = breach.drops(breach.node)
     needs_probes = drops and all(step.kind == "no-rules" for step in drops)
-    has_no_source = isinstance(breach.ip, IPv6Address) and not breach.setup.has_ipv6
-    return breach.is_outage and needs_probes and has_no_source
+    return breach.is_outage and needs_probes and breach.lacks_source
 
 
 @LIMITS.stated("forwarding.md", "if the node has never passed the check")
@@ -196,8 +213,14 @@ def the_node_has_not_heard_a_host_yet(breach):
 @LIMITS.stated(DETAILS, "A node drops the traffic, and the forwarding check cannot prove it")
 def neither_its_speaker_nor_probes_see_the_fault(breach):
     is_absent = breach.steps("restart", "crash", on=breach.node)
-    has_no_probes = breach.setup.network is Network.ISOLATED
-    return breach.is_outage and breach.drops(breach.node) and is_absent and has_no_probes
+    return breach.is_outage and breach.drops(breach.node) and is_absent and breach.has_no_probes
+
+
+@LIMITS.stated(DETAILS, "The address moves 4 to 10 s after the other speakers notice the silence.")
+def a_hanging_speaker_cannot_report_its_fault(breach):
+    hangs = breach.steps("pause", on=breach.node)
+    is_in_grace = any(breach.at < hang.at + HANG_S + 1 for hang in hangs)
+    return breach.is_outage and breach.drops(breach.node) and is_in_grace
 
 
 @LIMITS.stated("forwarding.md", "if more than half of the eligible nodes fail")
@@ -238,9 +261,8 @@ def no_speaker_learns_that_the_pod_is_gone(breach):
 def a_firewall_hides_that_the_kubelet_is_killed(breach):
     filters = breach.past("drop", "reject", "limit")
     is_hidden = any(step.words[0] in {"kubelet", "all-but-gossip", "ip"} for step in filters)
-    has_no_probes = breach.setup.network is Network.ISOLATED
     is_killed = breach.steps("killall", on=breach.node)
-    return breach.is_outage and is_killed and is_hidden and has_no_probes
+    return breach.is_outage and is_killed and is_hidden and breach.has_no_probes
 
 
 @LIMITS.stated(DETAILS, "Kubelet and Pods are killed while all other speakers restart")
@@ -259,6 +281,27 @@ def no_speaker_sees_that_the_kubelet_is_killed(breach):
 def a_deaf_node_has_no_witness(breach):
     is_alone = len(breach.setup.names) == 2 and not breach.setup.has_gateway
     return breach.is_outage and is_alone and breach.steps("deaf", on=breach.node)
+
+
+@LIMITS.stated(DETAILS, "A node stops receiving, but still sends, just after it has taken an")
+def a_deaf_node_ends_its_announcements(breach):
+    returns = [at for at, ip, _, new in breach.moves if ip == breach.ip and new == breach.node]
+    return breach.is_outage and any(
+        deaf.at <= at <= breach.at < deaf.at + ANNOUNCING_S + 1
+        for deaf in breach.steps("deaf", on=breach.node)
+        for at in returns
+    )
+
+
+@LIMITS.stated(DETAILS, "The last node hears neither its gateway nor another node")
+def a_firewall_hides_the_only_witness(breach):
+    """The owner's speaker is absent, and its kernel answers neither pings nor at the port."""
+    filtered = {step.words[0] for step in breach.steps("drop", "reject")}
+    blocks_pings = not filtered.isdisjoint({"ip", "echo", "all-but-gossip"})
+    blocks_port = not filtered.isdisjoint({"ip", "tcp"}) or breach.steps("no-gossip")
+    is_hidden = blocks_pings and blocks_port and breach.steps("restart", "crash")
+    is_alone = len(breach.setup.names) == 2 and not breach.setup.has_gateway
+    return breach.is_outage and is_hidden and is_alone and breach.lasts_s < 8
 
 
 @LIMITS.stated(DETAILS, "The last node hears neither its gateway nor another node")
@@ -289,7 +332,8 @@ def the_former_owner_has_missed_the_takeover(breach):
 @LIMITS.stated(DETAILS, "The gossip is cut, and the switch hides the nodes' frames from each other")
 def the_gossip_is_cut_and_the_switch_hides_frames(breach):
     is_hidden = breach.setup.network is not Network.PLAIN
-    return breach.what in {"answered twice", "moving"} and is_hidden and breach.gossip_cuts()
+    is_double = breach.what in {"answered twice", "moving", "parted"}
+    return is_double and is_hidden and breach.gossip_cuts(within_s=MERGE_S)
 
 
 @LIMITS.stated("layer2.md", "they hear each other on the segment. One speaker withdraws after a")
@@ -321,6 +365,14 @@ def speakers_have_never_met(breach):
 @LIMITS.stated(DETAILS, "stops gossiping | 0.5 s | as in the row above, unless the owner still")
 def an_owner_in_maintenance_cannot_hand_over_without_gossip(breach):
     return breach.what == "in maintenance" and breach.gossip_cuts(within_s=0.0)
+
+
+@LIMITS.stated(DETAILS, "A node enters maintenance, and no other speaker has the API server")
+def no_successor_learns_of_the_maintenance(breach):
+    fit = [name for name in breach.others if not breach.steps("maintenance", on=name)]
+    able = [name for name in fit if breach.is_healthy(name)]
+    is_unknown = all(breach.steps(*API_LOSSES, on=name) for name in able)
+    return breach.what == "in maintenance" and able and is_unknown
 
 
 @LIMITS.stated(DETAILS, "A client waits, and no speaker can stand in.")

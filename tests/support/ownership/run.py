@@ -145,7 +145,9 @@ class Run(World):
         good = {name for name in self.nodes if self.delivers(name, ip)}
         counts = bool(self.able(ip)) and not self.loss  # a lost request is no speaker's fault
         failing = [name for name in self.announcers(ip) if name not in good]
-        miss = Sighting(self.time, ip, "unanswered", failing[0] if failing else self.cache.get(ip))
+        cached = self.cache.get(ip)
+        blamed = failing[0] if failing and cached not in failing else cached
+        miss = Sighting(self.time, ip, "unanswered", blamed)
         self.after(1.0, self._look, self.request(ip, client), miss, good, counts, waited_s)
 
     def _look(self, request, miss, good, counts, waited_s):

@@ -167,6 +167,21 @@ def the_successor_is_unreachable_on_the_gossip_port(breach):
     return breach.is_outage and len(breach.others) > 1 and is_in_doubt and is_in_time
 
 
+@LIMITS.stated(DETAILS, "Three nodes fail together, among them the owner")
+def a_dead_successor_is_noticed_late(breach):
+    failed = [name for name in breach.others if not breach.is_healthy(name)]
+    is_crowd = len(failed) > 1 and any(map(breach.is_gone, failed))
+    is_in_time = breach.lasts_s < 2 * breach.setup.longest_failover_s + 2.5
+    is_dead = breach.node and breach.is_gone(breach.node)
+    return breach.is_outage and is_dead and is_crowd and is_in_time
+
+
+@LIMITS.stated(DETAILS, "If the owner's speaker hangs, new clients wait until its grace ends early")
+def a_stranger_hangs(breach):
+    hangs = breach.steps("pause", on=breach.node)
+    return breach.what in {"unanswered", "moving"} and hangs and _have_never_met(breach)
+
+
 # Outages
 
 
@@ -262,7 +277,8 @@ def a_firewall_hides_that_the_kubelet_is_killed(breach):
     filters = breach.past("drop", "reject", "limit")
     is_hidden = any(step.words[0] in {"kubelet", "all-but-gossip", "ip"} for step in filters)
     is_killed = breach.steps("killall", on=breach.node)
-    return breach.is_outage and is_killed and is_hidden and breach.has_no_probes
+    has_new_lane = breach.past("terminating", "no-endpoint")
+    return breach.is_outage and is_killed and is_hidden and (breach.has_no_probes or has_new_lane)
 
 
 @LIMITS.stated(DETAILS, "Kubelet and Pods are killed while all other speakers restart")

@@ -278,7 +278,7 @@ publish: can-push can-build-image $(STAMP) ### build, sign and push a whole rele
 	@$(BIN)/python scripts/publish.py "$${REGISTRY-}" "$${KEY-}" --rebuild "$${REBUILD:-0}" $(ARGS)
 
 release: setup ### set the version, run the tests that this tree has not passed, and tag it: VERSION=1.2.3
-	@$(KUBERNETES_OF_PARTS) PERCENT=0 MINUTES= SEED= $(BIN)/python scripts/release.py "$${VERSION-}" $(RELEASE_PARTS)
+	@$(KUBERNETES_OF_PARTS) PERCENT=0 MINUTES= $(BIN)/python scripts/release.py "$${VERSION-}" $(RELEASE_PARTS)
 
 clean: ### remove everything that make made
 	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .coverage .coverage.* .run dist build

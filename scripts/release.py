@@ -10,6 +10,7 @@ import re
 import shutil
 import subprocess
 import sys
+import zlib
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
@@ -65,6 +66,7 @@ def release(version: str, parts: Sequence[Part]) -> None:
     _commit_version(version)
 
     os.environ["FERROLB_TEST_STRICT"] = "1"
+    os.environ["SEED"] = str(_first_seed(version))
     tree = results.current_tree()
     run_parts(missing_parts(parts, tree), partial(results.record, tree))
 
@@ -77,6 +79,11 @@ def release(version: str, parts: Sequence[Part]) -> None:
             "  The same command resumes. To resume on another machine, commit tests/results.tsv."
         )
     _commit_and_tag(version, rerun_targets(parts, tree))
+
+
+def _first_seed(version: str) -> int:
+    """Each release has new seeds, and keeps them: a fault must not vanish with the next draw."""
+    return zlib.crc32(version.encode())
 
 
 def _check_version(version: str) -> None:

@@ -208,6 +208,16 @@ def test_the_gate_repeats_its_own_failed_suite_in_full_even_after_a_pass(reposit
     assert targets_run_by(repository, *release) == ["test-seeds", "site"]
 
 
+def test_each_release_has_its_own_seeds_and_keeps_them_after_a_failure(repository, tmp_path):
+    set_recipe(repository, "test", "echo $SEED >> ../seeds; [ -e ../is-cured ]")
+    targets_run_by(repository, *RELEASE, passes=False)
+    (tmp_path / "is-cured").touch()
+    targets_run_by(repository, *RELEASE, "SEED=1")
+    targets_run_by(repository, "release", "VERSION=2.0.1")
+    first, resumed, following = map(int, (tmp_path / "seeds").read_text().split())
+    assert first == resumed != following
+
+
 def test_parts_see_the_new_version_and_a_release_does_not_resume(repository, tmp_path):
     assert targets_run_by(repository, *RELEASE) == ["test", "site"]
     assert "2.0.0" in (tmp_path / "tested").read_text()

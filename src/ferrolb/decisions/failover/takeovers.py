@@ -54,6 +54,9 @@ NEW_CLIENT_S: Final = 0.2
 FRESH_S: Final = 0.1
 """If a witness answers so soon after a stranger has stopped, the stranger is not asked again."""
 
+KEPT_S: Final = 1.0
+"""A witness still counts for so long, if this node has to wait for its turn again."""
+
 WITNESSES: Final = 2
 """How many other nodes this node pings before it takes over a failed node's addresses.
 
@@ -188,6 +191,16 @@ class Takeovers:
         if ev.wait_until(_witness_deadline(checks)):
             return self._objection(ev, vetoes, since=checks.since) or Finding.FREE_WITHOUT_WITNESS
         return Finding.NO_WITNESS
+
+    def keep_witness(self, owner: NodeName, ev: Evaluation) -> None:
+        """Keep the checks while their witness counts, although it is not this node's turn.
+
+        A witness has `owner` pinged anew, which puts it back in line for other nodes' addresses.
+        If that ended their checks, two dead owners would hold up each other's takeover in turn.
+        """
+        witnessed_at = self._checks[owner].witnessed_at if owner in self._checks else None
+        if witnessed_at is not None and not ev.wait_until(witnessed_at + KEPT_S):
+            ev.dependencies.append(Takeover(owner))
 
     def awaits_clients(self, owner: NodeName) -> bool:
         """Return whether only a client can still show that this node is connected."""

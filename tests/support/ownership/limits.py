@@ -132,6 +132,13 @@ def the_forwarding_check_takes_seconds(breach):
     return breach.is_outage and breach.drops(breach.node) and breach.lasts_s < CHECK_S
 
 
+@LIMITS.stated("forwarding.md", "its probes begin anew, and the move can take 20 s")
+def a_prober_begins_anew(breach):
+    gaps = [gap for name in breach.others for gap in breach.past("pause", *ABSENCES, on=name)]
+    is_disturbed = any(drop.at < gap.end for drop in breach.drops(breach.node) for gap in gaps)
+    return breach.is_outage and is_disturbed and breach.lasts_s < 2 * CHECK_S
+
+
 @LIMITS.stated(DETAILS, "the elected node does not announce a new address | 4 s")
 def the_elected_node_misses_a_new_address(breach):
     """Each further node that misses it too costs 2 s more."""
@@ -307,6 +314,14 @@ def a_deaf_node_ends_its_announcements(breach):
         for deaf in breach.steps("deaf", on=breach.node)
         for at in returns
     )
+
+
+@LIMITS.stated(DETAILS, "A node that receives nothing takes a new address, and the switch hides")
+def a_deaf_node_takes_a_new_address(breach):
+    is_new = any(step.at >= 0 and str(breach.ip) in step.words for step in breach.past("service"))
+    is_hidden = breach.setup.network is not Network.PLAIN
+    is_deaf = breach.steps("deaf", on=breach.node)
+    return breach.what == "unserved" and is_new and is_hidden and is_deaf
 
 
 @LIMITS.stated(DETAILS, "The last node hears neither its gateway nor another node")

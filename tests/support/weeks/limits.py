@@ -195,9 +195,16 @@ def no_stand_in_after_all_have_restarted(breach, world):
 
 @LIMITS.stated("protocols/failover.md", "The address moves if the client broadcasts six requests")
 def a_client_keeps_asking(breach, world):
-    """No stand-in answers for a node that has no interface in the clients' network."""
-    is_move = breach.fault is Fault.NEEDLESS_MOVE and breach.workload.app.way is Way.LAYER2
-    return is_move and breach.nodes <= set(world.story.unreachable)
+    """No stand-in answers for a node that has no interface in the clients' network.
+
+    When its speaker is back, the address returns to it.
+    """
+    if breach.fault is not Fault.NEEDLESS_MOVE or breach.workload.app.way is not Way.LAYER2:
+        return False
+    unreachable = set(world.story.unreachable)
+    owner = world.clients_of(breach.workload).owner
+    is_return = owner in unreachable and bool(_today(world, owner, Trouble.NO_SPEAKER))
+    return breach.nodes <= unreachable or is_return
 
 
 @LIMITS.stated("bgp.md", "| the speaker crashes | stay, except with [BFD](bfd.md) |")
@@ -249,6 +256,21 @@ def start_beside_an_absent_carrier(breach, world):
         for absence in _today(world, carrier, Trouble.NO_SPEAKER, *SILENT)
         for node in world.machines.keys() - {carrier}
         for restart in _today(world, node, Trouble.NO_SPEAKER)
+    )
+
+
+@LIMITS.stated(
+    "connections.md",
+    "Connections on a new carrier, if their packets must first visit one whose speaker is down.",
+)
+def new_carrier_behind_an_absent_one(breach, world):
+    if breach.connection is None or not world.settings.is_production:
+        return False
+    earlier = (node for node in world.machines if node < breach.connection.node)
+    return any(
+        absence.began < breach.connection.opened_at
+        for node in earlier
+        for absence in world.machines[node].spans(Trouble.NO_SPEAKER, since=clock.now())
     )
 
 

@@ -373,7 +373,9 @@ def a_dispute_without_gossip_takes_a_moment(breach):
     return breach.what == "answered twice" and breach.gossip_cuts() and breach.lasts_s < 3.2
 
 
-@LIMITS.stated("layer2.md", "blocks UDP between the speakers, two nodes answer until the sides have")
+@LIMITS.stated(
+    "layer2.md", "blocks UDP between the speakers, two nodes answer until the sides have"
+)
 def without_udp_the_former_owner_waits_for_the_gossip(breach):
     lacks_udp = any(step.words[0] == "udp" for step in breach.steps("drop", "reject"))
     has_returned = breach.steps(*DISCONNECTIONS, within_s=REJOIN_S)

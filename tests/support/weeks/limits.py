@@ -117,9 +117,7 @@ def pod_lost_without_the_api_server(breach, world):
     return breach.connection is None and is_unseen and world.machines.is_api_down
 
 
-@LIMITS.stated(
-    "protocols/failover.md", "The only successor dies while the former owner is cut off"
-)
+@LIMITS.stated("protocols/failover.md", "The only successor dies while the former owner is cut off")
 def former_owner_has_missed_the_takeover(breach, world):
     """No node is left that could tell it."""
     if breach.fault is not Fault.CACHED_CLIENT:

@@ -75,6 +75,8 @@ def faults_of(case, *, report=None):
         )
     on_owner = [name for _, name, node in events if node is owner]
     on_others = [name for _, name, node in events if node is not owner]
+    if _is_one_long_hang([(at, name) for at, name, node in events if node is owner]):
+        on_owner = ["server hangs"]
     pair = Pair(world, on_owner, on_others, longest_outage_s, _delay_s(case))
     faults = []
     if longest_outage_s > case.setup.failover_s + MARGIN_S and not OUTAGES.excuse(pair):
@@ -104,6 +106,13 @@ def _delay_s(case):
     starts = [at for at, name, _ in case.events if VIP_EVENTS[name].seconds > LIFETIME_S]
     ends = [at + s for at, name, _ in case.events if (s := VIP_EVENTS[name].seconds) < LIFETIME_S]
     return max(0.0, max(ends, default=0.0) - min(starts, default=inf))
+
+
+def _is_one_long_hang(events):
+    """Return whether two late answers of one server join into a hang of 3 s or more."""
+    starts = [at for at, name in events if name == "late answer"]
+    seconds = VIP_EVENTS["late answer"].seconds
+    return len(starts) == 2 and 3.0 <= max(starts) - min(starts) + seconds <= 2 * seconds
 
 
 def _is_reason_to_move(on_owner):

@@ -11,6 +11,7 @@ from tests.kubeadm.cluster import WORKER, machines, say
 from tests.kubeadm.manual import Administrator
 from tests.kubeadm.measuring import reboot
 from tests.nodes.conftest import PATIENCE, wait_installed
+from tests.support.cluster import wait_until
 
 from ferrolb.sandbox.envtest import find_binaries
 
@@ -32,6 +33,10 @@ def test_kubeadm_makes_a_cluster_that_serves_and_outlives_a_reboot(tmp_path_fact
         say("the Service answers")
 
         administrator.join_worker()
+        wait_until(  # kubeadm can end before the kubelet has registered
+            f"the Node {WORKER} exists",
+            lambda: cluster.kubectl("get", f"node/{WORKER}", "--ignore-not-found"),
+        )
         cluster.kubectl("wait", f"node/{WORKER}", "--for=condition=Ready", PATIENCE)
         wait_installed(cluster)
 

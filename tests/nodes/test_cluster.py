@@ -15,6 +15,7 @@ pytestmark = pytest.mark.alone
 
 SYSTEM = "-n=metallb-system"
 NODES = {"n1", "n2", "n3"}
+PROXY_RULES = ["nft", "list", "table", "ip", "kube-proxy"]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -60,6 +61,12 @@ def test_services_of_the_chapter_get_their_addresses_and_traffic(cluster):
     for port in (80, 443):
         assert cluster.curl("172.31.249.7", port=port)["pod"] in {"web-a", "web-b"}
     assert cluster.curl("172.31.249.8", port=53)["pod"] == "dns"
+    # A datagram is sent once, and kube-proxy may write that Service's rules a second later.
+    owner = cluster.wait_owner("172.31.249.8")
+    wait_until(
+        f"the proxy of {owner} has the UDP Service",
+        lambda: "172.31.249.8 . udp . 53 : goto" in cluster.lab.exec(owner, PROXY_RULES).stdout,
+    )
     assert cluster.ask_by_udp("172.31.249.8", port=53)["pod"] == "dns"
 
 

@@ -66,6 +66,11 @@ class Breach(NamedTuple):
         return self.what in {"unserved", "unanswered"}
 
     @property
+    def is_new(self):
+        """Whether an edit during the story has named the address."""
+        return any(step.at >= 0 and str(self.ip) in step.words for step in self.past("service"))
+
+    @property
     def lacks_source(self):
         """Whether no node has an address from which to probe this one."""
         return isinstance(self.ip, IPv6Address) and not self.setup.has_ipv6
@@ -144,8 +149,9 @@ def the_elected_node_misses_a_new_address(breach):
     """Each further node that misses it too costs 2 s more."""
     names = breach.setup.names
     unaware = [name for name in names if breach.steps("pause", *API_LOSSES, on=name)]
-    is_new = any(step.at >= 0 and str(breach.ip) in step.words for step in breach.past("service"))
-    return breach.is_outage and is_new and unaware and breach.lasts_s < 2.5 + 2 * len(unaware)
+    return (
+        breach.is_outage and breach.is_new and unaware and breach.lasts_s < 2.5 + 2 * len(unaware)
+    )
 
 
 @LIMITS.stated(DETAILS, "the owner has not noticed its loss of the API server | the new address")
@@ -318,10 +324,9 @@ def a_deaf_node_ends_its_announcements(breach):
 
 @LIMITS.stated(DETAILS, "A node that receives nothing takes a new address, and the switch hides")
 def a_deaf_node_takes_a_new_address(breach):
-    is_new = any(step.at >= 0 and str(breach.ip) in step.words for step in breach.past("service"))
     is_hidden = breach.setup.network is not Network.PLAIN
     is_deaf = breach.steps("deaf", on=breach.node)
-    return breach.what == "unserved" and is_new and is_hidden and is_deaf
+    return breach.what == "unserved" and breach.is_new and is_hidden and is_deaf
 
 
 @LIMITS.stated(DETAILS, "The last node hears neither its gateway nor another node")

@@ -52,6 +52,11 @@ def _today(world, node, *troubles):
     return world.machines[node].spans(*troubles, since=world.day_began)
 
 
+def _should_be_kept(breach, world):
+    """Return whether a connection has broken although the speakers keep connections."""
+    return breach.connection is not None and world.settings.is_production
+
+
 def _is_short_fault(step):
     return step.kind in _LINK_LOSSES and step.seconds < SHORT_FAULT_S
 
@@ -233,7 +238,7 @@ def move_without_kept_connections(breach, world):
 
 @LIMITS.stated("connections.md", "Connections during overlapping speaker restarts.")
 def overlapping_restarts(breach, world):
-    if breach.connection is None or not world.settings.is_production:
+    if not _should_be_kept(breach, world):
         return False
     absences = (span for node in world.machines for span in _today(world, node, Trouble.NO_SPEAKER))
     going_on = [span for span in absences if span.ended > clock.now()]
@@ -246,7 +251,7 @@ def overlapping_restarts(breach, world):
 )
 def start_beside_an_absent_carrier(breach, world):
     """For the others, a speaker is also down while its node is unreachable."""
-    if breach.connection is None or not world.settings.is_production:
+    if not _should_be_kept(breach, world):
         return False
     carrier = breach.connection.node
     return any(
@@ -262,7 +267,7 @@ def start_beside_an_absent_carrier(breach, world):
     "Connections on a new carrier, if their packets must first visit one whose speaker is down.",
 )
 def new_carrier_behind_an_absent_one(breach, world):
-    if breach.connection is None or not world.settings.is_production:
+    if not _should_be_kept(breach, world):
         return False
     earlier = (node for node in world.machines if node < breach.connection.node)
     return any(
@@ -277,7 +282,7 @@ def new_carrier_behind_an_absent_one(breach, world):
     "They stop sooner, after 10 to 14 s, if n2 is unreachable both by ping and on port 7946.",
 )
 def long_silence_of_a_carrier(breach, world):
-    if breach.connection is None or not world.settings.is_production:
+    if not _should_be_kept(breach, world):
         return False
     silences = _today(world, breach.connection.node, *SILENT)
     return sum(min(span.ended, clock.now()) - span.began for span in silences) >= PASSING_ENDS_S
@@ -285,7 +290,7 @@ def long_silence_of_a_carrier(breach, world):
 
 @LIMITS.stated("connections.md", "a short interruption of its network can break its own")
 def silence_of_a_cordoned_carrier(breach, world):
-    if breach.connection is None or not world.settings.is_production:
+    if not _should_be_kept(breach, world):
         return False
     node = breach.connection.node
     return any(

@@ -1,21 +1,18 @@
 """FerroLB as Pods, installed by the flat manifest on real nodes; a client's traffic judges."""
 
-import importlib.resources
 import json
 
 import pytest
-from tests.nodes.conftest import PATIENCE, forget_services, restarts, wait_installed
+from tests.nodes.chapter import follow_chapter
+from tests.nodes.conftest import forget_services, restarts, wait_installed
 from tests.nodes.traffic import asked_meanwhile, unbroken
 from tests.support.cluster import wait_until
 from tests.support.lab_cluster import FAILOVER_S
-
-from ferrolb.sandbox.demo.steps import STEPS
 
 pytestmark = pytest.mark.alone
 
 SYSTEM = "-n=metallb-system"
 NODES = {"n1", "n2", "n3"}
-PROXY_RULES = ["nft", "list", "table", "ip", "kube-proxy"]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -46,28 +43,7 @@ def test_flat_manifest_installs_programs_that_run_without_a_complaint(cluster):
 
 
 def test_services_of_the_chapter_get_their_addresses_and_traffic(cluster):
-    for step in STEPS:
-        manifest = importlib.resources.files("ferrolb.sandbox.demo").joinpath(
-            "manifests", step.manifest
-        )
-        cluster.apply(manifest.read_text(encoding="utf-8"))
-        for name, address in step.addresses:
-            cluster.wait_address(name, address)
-        for name, message in step.refused:
-            cluster.wait_event(name, "AllocationFailed", message)
-    cluster.kubectl("wait", "pods", "--all", "--for=condition=Ready", PATIENCE)
-    assert cluster.curl("192.168.100.5")["pod"] in {"service-a", "service-b"}
-    assert cluster.curl("192.168.100.20", port=8080)["pod"] == "specific-address"
-    for port in (80, 443):
-        assert cluster.curl("172.31.249.7", port=port)["pod"] in {"web-a", "web-b"}
-    assert cluster.curl("172.31.249.8", port=53)["pod"] == "dns"
-    # A datagram is sent once, and kube-proxy may write that Service's rules a second later.
-    owner = cluster.wait_owner("172.31.249.8")
-    wait_until(
-        f"the proxy of {owner} has the UDP Service",
-        lambda: "172.31.249.8 . udp . 53 : goto" in cluster.lab.exec(owner, PROXY_RULES).stdout,
-    )
-    assert cluster.ask_by_udp("172.31.249.8", port=53)["pod"] == "dns"
+    follow_chapter(cluster)
 
 
 def test_update_of_both_programs_loses_no_request_and_no_connection(cluster, web):

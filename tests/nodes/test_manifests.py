@@ -3,7 +3,6 @@
 `make test-manifests` tries them all; `ARGS='-k 0.16.1-frr'` chooses. CI has `test_swap.py`.
 """
 
-import importlib.resources
 import json
 import os
 import re
@@ -13,6 +12,7 @@ from collections.abc import Iterator
 import pytest
 import yaml
 from tests.nodes import metallb_manifests as manifests
+from tests.nodes.chapter import follow_chapter
 from tests.nodes.conftest import (
     IMAGE,
     MANIFEST,
@@ -35,7 +35,6 @@ from tests.support.routing import bgp_ad, peer_object
 from tests.support.scraping import scraper
 
 from ferrolb.sandbox.demo import routers
-from ferrolb.sandbox.demo.steps import STEPS
 
 pytestmark = [
     pytest.mark.alone,
@@ -118,20 +117,8 @@ def load_image(cluster: LabCluster, archive: str) -> None:
 
 
 def try_chapter(cluster: LabCluster) -> None:
-    """Do what the requirement's chapter says, and ask the addresses from outside."""
-    for step in STEPS:
-        manifest = importlib.resources.files("ferrolb.sandbox.demo").joinpath(
-            "manifests", step.manifest
-        )
-        cluster.apply(manifest.read_text(encoding="utf-8"))
-        for name, address in step.addresses:
-            cluster.wait_address(name, address)
-        for name, message in step.refused:
-            cluster.wait_event(name, "AllocationFailed", message)
-    cluster.kubectl("wait", "pods", "--all", "--for=condition=Ready", PATIENCE)
-    assert cluster.curl("192.168.100.5")["pod"] in {"service-a", "service-b"}
-    assert cluster.curl("192.168.100.20", port=8080)["pod"] == "specific-address"
-    assert cluster.ask_by_udp("172.31.249.8", port=53)["pod"] == "dns"
+    """Serve the chapter's Services; no container may have restarted."""
+    follow_chapter(cluster)
     for pod in cluster.get("pods", SYSTEM)["items"]:
         restarts = {one["name"]: one["restartCount"] for one in pod["status"]["containerStatuses"]}
         assert not any(restarts.values()), restarts

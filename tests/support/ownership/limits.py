@@ -289,9 +289,14 @@ def no_speaker_learns_that_the_pod_is_gone(breach):
 def a_firewall_hides_that_the_kubelet_is_killed(breach):
     filters = breach.past("drop", "reject", "limit")
     is_hidden = any(step.words[0] in {"kubelet", "all-but-gossip", "ip"} for step in filters)
-    is_killed = breach.steps("killall", on=breach.node)
-    has_new_lane = breach.past("terminating", "no-endpoint")
-    return breach.is_outage and is_killed and is_hidden and (breach.has_no_probes or has_new_lane)
+    kills = breach.steps("killall", on=breach.node)
+    pod_changes = [
+        at for step in breach.past("terminating", "no-endpoint") for at in (step.at, step.end)
+    ]
+    has_new_lane = any(
+        kill.at - CONFIRM_S <= at <= breach.at for kill in kills for at in pod_changes
+    )
+    return breach.is_outage and kills and is_hidden and (breach.has_no_probes or has_new_lane)
 
 
 @LIMITS.stated(DETAILS, "Kubelet and Pods are killed while all other speakers restart")

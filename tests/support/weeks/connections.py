@@ -40,6 +40,8 @@ class Connection:
     pod: Pod
     pod_stops: int
     opened_at: float
+    carrier_since: float
+    """Since when its node has had connections of this app."""
 
     def __str__(self):
         kind = "idle" if self.is_idle else "busy"
@@ -65,7 +67,8 @@ class Connections:
             if node and (pods := self._world.kubernetes.backends(workload, node)):
                 ready = [pod for pod in pods if not pod.is_terminating] or pods
                 pod = ready[flow % len(ready)]
-                new = Connection(workload, flow, is_idle, node, pod, pod.stops, clock.now())
+                since = self._carrier_since(workload, node)
+                new = Connection(workload, flow, is_idle, node, pod, pod.stops, clock.now(), since)
                 self._open.append(new)
                 self._count()
 
@@ -84,6 +87,26 @@ class Connections:
         machine = self._world.machines[connection.node]
         has_died = machine.spans(Trouble.OFF, since=connection.opened_at)
         return bool(has_died) or connection.pod.stops != connection.pod_stops
+
+    def way_of(self, connection):
+        """Return the nodes that a packet visits, in order."""
+        machines = self._world.machines
+        way = []
+        node = self._entrance(connection.workload, connection.flow)
+        while node:
+            way.append(node)
+            if node == connection.node or machines[node].is_silent:
+                break
+            rules = machines[node].host.rules.get("connections")
+            is_passed_on = len(way) > 1
+            ip = connection.workload.app.ip
+            hop = rules and (rules.onward if is_passed_on else rules.first).get(ip)
+            node = hop and self._nodes[hop.ip]
+        return way
+
+    def _carrier_since(self, workload, node):
+        carried = (one for one in self._open if one.workload is workload and one.node == node)
+        return min((one.carrier_since for one in carried), default=clock.now())
 
     def _of(self, workload, *, is_idle):
         return [one for one in self._open if one.workload is workload and one.is_idle is is_idle]
@@ -106,18 +129,12 @@ class Connections:
         if self.has_lost_its_end(connection):
             return Fate.RESET
         machines = self._world.machines
-        node = self._entrance(connection.workload, connection.flow)
-        is_passed_on = False
-        while node and not machines[node].is_silent:
-            if node == connection.node:
-                return Fate.LOST if machines[connection.pod.node].is_silent else Fate.ANSWERED
-            rules = machines[node].host.rules.get("connections")
-            ip = connection.workload.app.ip
-            hop = rules and (rules.onward if is_passed_on else rules.first).get(ip)
-            if not hop:
-                is_refused = is_passed_on and rules
-                has_pod = self._world.kubernetes.backends(connection.workload, node)
-                return Fate.RESET if is_refused or has_pod else Fate.LOST
-            node = self._nodes[hop.ip]
-            is_passed_on = True
-        return Fate.LOST
+        way = self.way_of(connection)
+        if not way or machines[way[-1]].is_silent:
+            return Fate.LOST
+        last = way[-1]
+        if last == connection.node:
+            return Fate.LOST if machines[connection.pod.node].is_silent else Fate.ANSWERED
+        is_refused = len(way) > 1 and machines[last].host.rules.get("connections")
+        has_pod = self._world.kubernetes.backends(connection.workload, last)
+        return Fate.RESET if is_refused or has_pod else Fate.LOST

@@ -269,10 +269,11 @@ def start_beside_an_absent_carrier(breach, world):
 def new_carrier_behind_an_absent_one(breach, world):
     if not _should_be_kept(breach, world):
         return False
-    earlier = (node for node in world.machines if node < breach.connection.node)
+    connection = breach.connection
     return any(
-        absence.began < breach.connection.opened_at
-        for node in earlier
+        absence.began < connection.carrier_since
+        for node in world.connections.way_of(connection)
+        if node < connection.node
         for absence in world.machines[node].spans(Trouble.NO_SPEAKER, since=clock.now())
     )
 

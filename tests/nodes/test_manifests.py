@@ -94,7 +94,7 @@ def installed(bare: LabCluster, name: str, request: pytest.FixtureRequest) -> It
         yield bare
     finally:
         forget_services(bare)
-        bare.kubectl("delete", "--ignore-not-found", "-f", "-", stdin=text)
+        bare.kubectl("delete", "--ignore-not-found", "-f", "-", PATIENCE, stdin=text)
 
 
 @pytest.fixture
@@ -106,7 +106,7 @@ def operator(bare: LabCluster) -> Iterator[LabCluster]:
     yield bare
     forget_services(bare)
     bare.kubectl("delete", "-n=metallb-system", "metallb", "--all")
-    bare.kubectl("delete", "--ignore-not-found", "-f", "-", stdin=text)
+    bare.kubectl("delete", "--ignore-not-found", "-f", "-", PATIENCE, stdin=text)
 
 
 def load_image(cluster: LabCluster, archive: str) -> None:

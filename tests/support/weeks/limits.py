@@ -267,6 +267,7 @@ def start_beside_an_absent_carrier(breach, world):
     "Connections on a new carrier, if their packets must first visit one whose speaker is down.",
 )
 def new_carrier_behind_an_absent_one(breach, world):
+    """Packets pass from carrier to carrier in the order of their names."""
     if not _should_be_kept(breach, world):
         return False
     connection = breach.connection

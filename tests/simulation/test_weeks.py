@@ -111,10 +111,10 @@ def test_exception_is_a_fault(monkeypatch, capsys):
 
 def test_recording_rewrites_only_the_harm(monkeypatch, tmp_path):
     file = tmp_path / "weeks.txt"
-    file.write_text(f"# a remark\n{SHORT} | moves=9\n")
+    file.write_text(f"# a remark\n{SHORT} | unserved_s=9\n")
     monkeypatch.setattr(stored, "FILE", file)
     old, new = record()
-    assert (old.moves, new.moves) == (9, 2)
+    assert (old.unserved_s, str(new)) == (9, str(play(parse_story(SHORT)).harm))
     assert file.read_text() == f"# a remark\n{SHORT} | {new}\n"
 
 
@@ -128,7 +128,8 @@ def test_week_leaves_no_global_state():
 
 
 def test_week_is_the_same_in_another_process(capsys):
-    story = min((week.story for week in WEEKS if week.harm.moves), key=lambda one: len(str(one)))
+    harmful = (week.story for week in WEEKS if week.harm.unserved_s)
+    story = min(harmful, key=lambda one: len(str(one)))
     code = f"from tests.support.weeks import *; show(parse_story('{story}'))"
     other = subprocess.run(
         [sys.executable, "-c", code],

@@ -29,6 +29,8 @@ class Breach(NamedTuple):
     nodes: set[str]
     """Those that the fault is about; for a lacking route, those that would serve."""
     connection: Connection | None = None
+    follows_change: bool = False
+    """Whether a change of the fit nodes has justified the move that broke the connection."""
 
     @property
     def key(self):
@@ -226,9 +228,9 @@ def dead_node_or_stopped_pod(breach, world):
 
 
 @LIMITS.stated("failover.md", "Moving an address breaks its open TCP connections.")
-def move_without_kept_connections(breach, world):
+def move_after_a_change_of_the_fit_nodes(breach, world):
     """After short faults the address must be back before an idle connection notices."""
-    if breach.connection is None or world.settings.is_production:
+    if not breach.follows_change or world.settings.is_production:
         return False
     reasons = reasons_to_move(world, breach.workload)
     if breach.connection.is_idle:

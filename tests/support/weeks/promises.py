@@ -1,0 +1,113 @@
+"""Two promises about an app's open connections. No limit excuses a breach of either.
+
+1. Moves break healthy connections no more often than the fit nodes change.
+2. No connection waits 20 s for an answer or a reset, if a speaker could end the wait.
+"""
+
+from tests.support.weeks.machines import Trouble
+from tests.support.weeks.story import Way
+
+from ferrolb.platform import clock
+
+STALL_S = 20.0
+"""Longer than a speaker passes packets to a silent node, or takes to reach a restarted router."""
+
+
+class Moves:
+    """Each node that becomes fit or unfit justifies one move that breaks connections.
+
+    A move is any change of the nodes that get the app's packets. A connection is healthy while its
+    node and its Pod run.
+    """
+
+    def __init__(self, world, workload):
+        self._world = world
+        self._workload = workload
+        self._fit = self._fit_nodes()
+        self._entrances = world.entrances(workload)
+        self._changes = 0
+        self._moved_at = clock.now()
+        self._diverted_at = {}
+        """For each connection whose packets go to another node, since which move they do."""
+        self._harmful = set()
+        """The moves that have broken a connection, by their times."""
+
+    def tick(self):
+        fit = self._fit_nodes()
+        self._changes += len(fit ^ self._fit)
+        self._fit = fit
+        entrances = self._world.entrances(self._workload)
+        if entrances != self._entrances:
+            self._entrances = entrances
+            self._moved_at = clock.now()
+        diverted = self._world.connections.diverted(self._workload)
+        self._diverted_at = {one: self._diverted_at.get(one, self._moved_at) for one in diverted}
+
+    def justify(self, broken):
+        """Count the move that has broken a healthy connection; return whether it had a cause."""
+        if broken.is_idle:  # it notices only the sum of the day's moves
+            return self._changes > 0
+        self._harmful.add(self._diverted_at.get(broken, self._moved_at))
+        return len(self._harmful) <= self._changes
+
+    def _fit_nodes(self):
+        """Return those that serve, have a speaker, and are not in maintenance unless all are."""
+        world = self._world
+        if _lacks_router(world, self._workload):
+            return set()
+        able = {
+            node
+            for node in world.serving(self._workload)
+            if node in world.cluster.tasks and self._has_ready_pod(node)
+        }
+        return {node for node in able if not self._is_in_maintenance(node)} or able
+
+    def _has_ready_pod(self, node):
+        pods = self._world.kubernetes.backends(self._workload, node)
+        return any(not pod.is_terminating for pod in pods)
+
+    def _is_in_maintenance(self, node):
+        world = self._world
+        machine = world.machines[node]
+        heeds_cordon = world.settings.is_production or node in world.story.cordon_flag
+        return machine.has(Trouble.MAINTENANCE) or (heeds_cordon and machine.has(Trouble.CORDONED))
+
+
+class Stalls:
+    """Measures how long busy connections get neither an answer nor a reset."""
+
+    def __init__(self, world, workload):
+        self._world = world
+        self._workload = workload
+        self._since = {}
+
+    def overdue(self):
+        """Return the connections that have waited too long. Call it at each tick."""
+        now = clock.now()
+        stalled = self._world.connections.stalled(self._workload)
+        waiting = filter(self._is_left_to_speakers, stalled) if self._could_announce() else ()
+        self._since = {one: self._since.get(one, now) for one in waiting}
+        return [one for one, since in self._since.items() if now > since + STALL_S]
+
+    def _could_announce(self):
+        """Return whether router and next hops live, and an informed speaker knows of a Pod."""
+        world = self._world
+        workload = self._workload
+        machines = world.machines.values()
+        silent = {one.name for one in machines if one.is_silent}
+        if _lacks_router(world, workload) or world.entrances(workload) & silent:
+            return False
+        informed = {one.name for one in machines if one.is_working and not one.is_blind}
+        homes = workload.listed - silent
+        return bool(homes and (informed & homes if workload.is_local else informed))
+
+    def _is_left_to_speakers(self, connection):
+        """Return False if its node gets the packets, and sends them to a Pod that is cut off."""
+        machines = self._world.machines
+        has_pod = connection.pod.stops == connection.pod_stops
+        is_pod_cut_off = has_pod and machines[connection.pod.node].is_silent
+        return machines[connection.node].is_silent or not is_pod_cut_off
+
+
+def _lacks_router(world, workload):
+    return workload.app.way is Way.BGP and world.router.is_down

@@ -1,0 +1,70 @@
+"""With --keep-connections, a node tells the death of other nodes from its own isolation."""
+
+import asyncio
+from ipaddress import ip_address
+
+import pytest
+from tests.fakes.memory_hosts import GATEWAY, REQUEST
+from tests.programs.cluster import in_virtual_time, running
+from tests.programs.objects import BGP, IP, KEEPING, NODES, PEER, STRANGER, link, node, pods, spec
+
+from ferrolb.protocols.arp_ndp import ArpPacket, encode_arp
+
+THREE = node("n3") | pods(*NODES)
+HOST = ip_address("10.0.200.1")
+FORGOTTEN_S = 20
+"""The gossip misses all speakers within 8 s, and their nodes may be silent for 10 s more."""
+
+
+def passes_on(cluster, name):
+    return ip_address(IP) in cluster[name].rules["connections"].first
+
+
+async def ask_as_client(cluster, segment, client):
+    cluster.network.strangers_on[segment][client] = STRANGER
+    asked = ip_address(IP).packed
+    request = ArpPacket(b"\xff" * 6, STRANGER, REQUEST, STRANGER, client.packed, bytes(6), asked)
+    cluster.network.carry(segment, encode_arp(request))
+    await asyncio.sleep(1)
+
+
+@pytest.mark.parametrize("witness", ["gateway", "client", "router"])
+@in_virtual_time
+async def test_the_last_node_stops_passing_packets_to_dead_nodes(witness):
+    """None of these hosts answers ping."""
+    routed = (BGP, spec(PEER, peerAddress=str(HOST))) if witness == "router" else ()
+    async with running(NODES, THREE, KEEPING, *routed, for_s=0) as cluster:
+        network = cluster.network
+        network.routers[HOST] = cluster.router
+        if witness != "gateway":
+            network.strangers[HOST] = STRANGER
+            del network.strangers[GATEWAY]
+        await asyncio.sleep(15)
+        if witness == "client":
+            await ask_as_client(cluster, "eth0", HOST)
+        cluster.unplug("n1")
+        cluster.unplug("n2")
+        await asyncio.sleep(8)
+        assert passes_on(cluster, "n3")
+        await asyncio.sleep(FORGOTTEN_S - 8)
+        assert not passes_on(cluster, "n3")
+
+
+@pytest.mark.parametrize("nodes", [NODES, NODES[:2]])
+@in_virtual_time
+async def test_a_node_that_is_cut_off_still_passes_packets_on_when_it_returns(nodes):
+    async with running(nodes, THREE if "n3" in nodes else {}, KEEPING, for_s=15) as cluster:
+        cluster.unplug("n2")
+        await asyncio.sleep(3 * FORGOTTEN_S)
+        cluster.plug("n2")
+        assert passes_on(cluster, "n2")
+
+
+@in_virtual_time
+async def test_nodes_that_answer_on_another_network_are_not_taken_for_dead():
+    second = [link(name, "eth1", f"10.1.0.{name[1:]}/24") for name in NODES]
+    async with running(NODES, THREE, KEEPING, *second, for_s=15) as cluster:
+        await ask_as_client(cluster, "eth1", ip_address("10.1.0.200"))
+        cluster.change(*(link(name, "eth0", has_carrier=False) for name in NODES))
+        await asyncio.sleep(2 * FORGOTTEN_S)
+        assert passes_on(cluster, "n3")

@@ -23,6 +23,19 @@ by `--dry-run=client` or `helm diff`, although they know the cluster's APIs.
 {{- end }}
 {{- end }}
 
+{{/*
+Not empty if OpenShift gives the release's Pods a user. It does not where it skips SCC admission:
+in six namespaces, and in those with a run level.
+*/}}
+{{- define "ferrolb.getsUserAssigned" -}}
+{{- $name := .Release.Namespace }}
+{{- $exempt := list "default" "kube-public" "kube-system" "openshift" "openshift-infra" "openshift-node" }}
+{{- if and .Values.openshift.enabled (not (has $name $exempt)) }}
+{{- $level := dig "metadata" "labels" "openshift.io/run-level" "" (lookup "v1" "Namespace" "" $name) }}
+{{- if not (has $level (list "0" "1")) }}yes{{ end }}
+{{- end }}
+{{- end }}
+
 {{/* Takes (list $ object). Not empty if the object belongs to this release. */}}
 {{- define "ferrolb.isOwn" -}}
 {{- $release := (first .).Release }}

@@ -11,7 +11,7 @@
 {{- with $own.resources }}{{ $_ := set $container "resources" . }}{{ end }}
 {{- with $own.tolerations }}{{ $_ := set $pod "tolerations" . }}{{ end }}
 {{- with $.Values.imagePullSecrets }}{{ $_ := set $pod "imagePullSecrets" . }}{{ end }}
-{{- if $.Values.openshift.enabled }}
+{{- if include "ferrolb.getsUserAssigned" $ }}
 {{- $_ := set $pod "securityContext" (omit $pod.securityContext "runAsUser" "runAsGroup" "fsGroup") }}
 {{- end }}
 {{- if $own.summary }}

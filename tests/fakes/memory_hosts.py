@@ -10,7 +10,8 @@ from tests.fakes.memory_clients import Access
 from ferrolb.platform import clock
 from ferrolb.platform.net import KUBELET_PORT, KernelInterface
 from ferrolb.platform.netlink import AddressMessage
-from ferrolb.protocols.arp_ndp import ArpPacket, encode_arp
+from ferrolb.protocols.arp_ndp import ArpPacket, NdMessage, decode_nd, encode_arp, encode_nd
+from ferrolb.protocols.arp_ndp.constants import FLAG_SOLICITED
 
 DELAY_S = 0.0002
 GATEWAY = ip_address("10.0.255.254")
@@ -25,6 +26,22 @@ HOST: ContextVar["Host"] = ContextVar("host")
 def read_arp(frame):
     """Return an ARP frame's operation, the sender's MAC and address, and the target's address."""
     return frame[21], frame[22:28], ip_address(frame[28:32]), ip_address(frame[38:42])
+
+
+def _advertisement(asked, mac):
+    """Return a kernel's answer to a neighbour solicitation."""
+    return encode_nd(
+        NdMessage(
+            destination_mac=asked.source_mac,
+            source_mac=mac,
+            source=asked.target,
+            destination=asked.source,
+            is_solicitation=False,
+            flags=FLAG_SOLICITED,
+            target=asked.target,
+            link_layer=mac,
+        )
+    )
 
 
 class Host:
@@ -112,7 +129,7 @@ class Network:
         self.hosts = {}
         self.routers = {}
         self.strangers = {GATEWAY: GATEWAY_MAC}
-        """Other machines on the segment eth0, which answer ARP."""
+        """Other machines on the segment eth0, which answer ARP and NDP."""
         self.strangers_on = defaultdict(dict, eth0=self.strangers)
         """The same for each segment."""
         self.closed_pods = set()
@@ -136,6 +153,7 @@ class Network:
             is_addressed = frame[0] & 1 or frame[:6] == interface.mac
             if is_addressed and host.segments[interface.index] == segment and interface != sender:
                 kernels |= dict.fromkeys(interface.addresses, interface.mac)
+                kernels[interface.link_local] = interface.mac
                 for sock in host.sockets:
                     if sock.index == interface.index and sock.is_arp == (frame[12:14] == ARP):
                         sock.deliver(frame)
@@ -146,3 +164,7 @@ class Network:
                 self.carry(segment, encode_arp(reply))
                 for host, interface in self.interfaces():
                     host.awaits_arp &= interface.mac != mac or source.is_unspecified
+        elif (asked := decode_nd(frame)).is_solicitation and (
+            mac := kernels.get(ip_address(asked.target))
+        ):
+            self.carry(segment, _advertisement(asked, mac))

@@ -1,13 +1,20 @@
-"""The clients on layer 2: one with an ARP cache, and a stream of new ones that must ask."""
+"""The clients on layer 2: one with an ARP or NDP cache, and a stream of new ones that must ask."""
 
 from collections import defaultdict
+from ipaddress import ip_address
 from itertools import count
 
 from tests.fakes.memory_hosts import ARP, read_arp
 from tests.support.frames import CLIENT, question_of_client
-from tests.support.weeks.layout import NODES_NETWORK, SECOND_NETWORK, clients_segment
+from tests.support.weeks.layout import (
+    NODES_NETWORK,
+    NODES_NETWORK_6,
+    SECOND_NETWORK,
+    clients_segment,
+)
 
 from ferrolb.platform import clock
+from ferrolb.protocols.arp_ndp import decode_nd
 
 ASK_EVERY_S = 0.5
 """A new client comes so often, for each address."""
@@ -50,7 +57,7 @@ class Clients:
             self._confirmed_at = now
         if now >= self._next_at:
             if self.answers or self._asker is None:
-                self._asker = self._segment.new_client()
+                self._asker = self._segment.new_client(self.ip.version)
             self._segment.ask(self.ip, self._asker)
             self._is_asking = True
             self._next_at = now + ASK_EVERY_S
@@ -65,8 +72,9 @@ class Segment:
         self.replies = defaultdict(set)
         self._network = cluster.network
         self._name = clients_segment(story)
-        subnet = SECOND_NETWORK if story.unreachable else NODES_NETWORK
-        self._addresses = (subnet[offset] for offset in count(_FIRST_CLIENT))
+        ipv4 = SECOND_NETWORK if story.unreachable else NODES_NETWORK
+        self._subnets = {4: ipv4, 6: NODES_NETWORK_6}
+        self._offsets = count(_FIRST_CLIENT)
         self._cards = {}
         self._heard = set()
         for node in story.nodes:
@@ -79,8 +87,8 @@ class Segment:
     def add(self, ip):
         self.clients[ip] = Clients(self, ip)
 
-    def new_client(self):
-        client = next(self._addresses)
+    def new_client(self, version):
+        client = self._subnets[version][next(self._offsets)]
         self._network.strangers_on[self._name][client] = CLIENT
         return client
 
@@ -91,17 +99,20 @@ class Segment:
     def read_frames(self):
         for _, _, frame in self._network.frames:
             if frame[12:14] == ARP:
-                self._read(frame)
+                _, mac, ip, target = read_arp(frame)
+                self._read(ip, mac, is_unsolicited=ip == target, to=frame[:6])
+            elif not (message := decode_nd(frame)).is_solicitation:
+                ip, to = ip_address(message.target), message.destination_mac
+                self._read(ip, message.link_layer, is_unsolicited=bool(to[0] & 1), to=to)
         self._network.frames.clear()
 
-    def _read(self, frame):
-        _, mac, ip, target = read_arp(frame)
+    def _read(self, ip, mac, *, is_unsolicited, to):
         if (clients := self.clients.get(ip)) is None:
             return
         node = self._cards[mac]
-        if ip == target:
+        if is_unsolicited:
             clients.owner = node
             if mac in self._heard:
                 clients.cached = node
-        elif frame[:6] == CLIENT:
+        elif to == CLIENT:
             self.replies[ip].add(node)

@@ -18,6 +18,16 @@ SECOND_NETWORK = ip_network("10.1.0.0/16")
 SECOND_POOL = ip_network("10.1.0.0/25")
 """For layer 2, if some nodes are unreachable."""
 ROUTED_POOL = ip_network("10.7.0.0/25")
+NODES_NETWORK_6 = ip_network("fd00::/64")
+"""Only if an app has IPv6. The gossip and the BGP session stay on IPv4."""
+
+POOLS = {
+    (Way.LAYER2, 4): NEAR_POOL,
+    (Way.LAYER2, 6): ip_network("fd00::/121"),
+    (Way.BGP, 4): ROUTED_POOL,
+    (Way.BGP, 6): ip_network("fd07::/121"),
+}
+"""By way and IP version, if clients can reach all nodes."""
 
 
 @dataclass(frozen=True)
@@ -78,3 +88,16 @@ def installation(story):
         yield objects.flags(node, cordon_is_maintenance=True)
     if settings.is_production:
         yield _PRODUCTION
+    if story.has_ipv6:
+        yield from _dual_stack(story)
+
+
+def _dual_stack(story):
+    for node in story.nodes:
+        ipv4, ipv6 = f"10.0.9.{node[1:]}", f"fd00::9:{node[1:]}"
+        yield objects.node_addresses(node, ipv4, ipv6)
+        yield objects.link(node, NODES_SEGMENT, f"{ipv4}/16", f"{ipv6}/64")
+    for way in Way:
+        ranges = [f"{POOLS[way, version]}" for version in (4, 6)]
+        yield objects.spec(f"IPAddressPool {way}", addresses=ranges)
+    yield objects.spec(objects.PEER, dualStackAddressFamily=True)

@@ -17,15 +17,17 @@ class Moves:
     """Each node that becomes fit or unfit justifies one move that breaks connections.
 
     A move is any change of the nodes that get the app's packets. A connection is healthy while its
-    node and its Pod run.
+    node and its Pod run. A node whose Pods all terminate still serves, and a speaker may keep its
+    traffic or give it up. So the changes are counted with and without such nodes, and the higher
+    count applies.
     """
 
     def __init__(self, world, workload):
         self._world = world
         self._workload = workload
-        self._fit = self._fit_nodes()
+        self._fit = {draining: self._fit_nodes(draining) for draining in (False, True)}
+        self._changes = dict.fromkeys(self._fit, 0)
         self._entrances = world.entrances(workload)
-        self._changes = 0
         self._moved_at = clock.now()
         self._diverted_at = {}
         """For each connection whose packets go to another node, since which move they do."""
@@ -33,9 +35,9 @@ class Moves:
         """The moves that have broken a connection, by their times."""
 
     def tick(self):
-        fit = self._fit_nodes()
-        self._changes += len(fit ^ self._fit)
-        self._fit = fit
+        for draining, before in self._fit.items():
+            self._fit[draining] = fit = self._fit_nodes(draining)
+            self._changes[draining] += len(fit ^ before)
         entrances = self._world.entrances(self._workload)
         if entrances != self._entrances:
             self._entrances = entrances
@@ -45,12 +47,13 @@ class Moves:
 
     def justify(self, broken):
         """Count the move that has broken a healthy connection; return whether it had a cause."""
+        changes = max(self._changes.values())
         if broken.is_idle:  # it notices only the sum of the day's moves
-            return self._changes > 0
+            return changes > 0
         self._harmful.add(self._diverted_at.get(broken, self._moved_at))
-        return len(self._harmful) <= self._changes
+        return len(self._harmful) <= changes
 
-    def _fit_nodes(self):
+    def _fit_nodes(self, with_draining):
         """Return those that serve, have a speaker, and are not in maintenance unless all are."""
         world = self._world
         if _lacks_router(world, self._workload):
@@ -58,7 +61,7 @@ class Moves:
         able = {
             node
             for node in world.serving(self._workload)
-            if node in world.cluster.tasks and self._has_ready_pod(node)
+            if node in world.cluster.tasks and (with_draining or self._has_ready_pod(node))
         }
         return {node for node in able if not self._is_in_maintenance(node)} or able
 

@@ -19,7 +19,7 @@ from tests.programs.objects import (
     spec,
 )
 
-V0_9, V0_10, NEW = 5, 6, 7
+V0_9, V0_10, NEW = 5, 6, 8
 """The protocols of these releases."""
 NEVER = annotated(LAYER2, "failback", "never")
 PREFERRED = spec(LAYER2, preferredNodeSelectors=[{"weight": 1, "preference": SELECTED[0]}])

@@ -99,7 +99,7 @@ def test_a_mark_stands_alone_if_it_fits_or_the_records_lack_it():
 def test_release_0_5_reads_that_we_place_addresses_but_neither_ping_nor_stand_in_its_way():
     name, *words = shortened(long_mark()).split()
     assert name == b"ferrolb/1"
-    assert {b"+drain", b"+report", b"+place", b"#7"} <= set(words)
+    assert {b"+drain", b"+report", b"+place", b"#8"} <= set(words)
     assert {b"+standin", b"+failback"}.isdisjoint(words)
 
 

@@ -18,6 +18,7 @@ from tests.programs.objects import (
     annotated,
     assigned,
     joined,
+    labelled,
     node,
     pods,
     service,
@@ -25,6 +26,7 @@ from tests.programs.objects import (
 )
 
 from ferrolb.decisions.election import elect
+from ferrolb.decisions.forwarding import ZONE_LABEL
 from ferrolb.diagnostics.collect import ApiSource, Survey, read_everything
 from ferrolb.diagnostics.explain import Examination, cluster_status, explain_node, explain_service
 from ferrolb.diagnostics.report import Severity
@@ -34,6 +36,7 @@ PREFIX = ip_network("10.0.0.0/24")
 _RANKED_ALIKE = (ip for ip in PREFIX.hosts() if elect(ip, NODES, scores={}) == NODES)
 IPS = dict(zip(("web", "a", "b", "c", "d", "e", "unprobed"), _RANKED_ALIKE, strict=False))
 OTHERS = ("n2", "n3")
+ZONES = {"n1": "a", "n2": "b", "n3": "b"}
 PROBED_S = 5
 """Enough for the probers' answers, and for the statuses that follow."""
 PROVEN_S = 12
@@ -132,6 +135,37 @@ async def test_a_service_that_passes_releases_only_its_own_way_through_the_node(
     async with without_n1(services("web", "a", "unprobed"), local) as cluster:
         cluster["n1"].unserved = {IPS["a"]}
         assert announced_by("n1", await boot_n1(cluster)) == {"web"}
+
+
+def hinted(kind, names):
+    """Give `web` a Pod on each node, with these hints."""
+    patch = pods(*NODES)
+    for endpoint in patch["EndpointSlice default/web"]["endpoints"]:
+        if name := names.get(endpoint["nodeName"]):
+            endpoint["hints"] = {kind: [{"name": name}]}
+    zones = (labelled(f"Node {name}", ZONE_LABEL, zone) for name, zone in ZONES.items())
+    return joined(patch, *zones)
+
+
+@pytest.mark.parametrize(
+    ("kind", "names", "released"),
+    [
+        ("forNodes", {name: name for name in NODES}, {"web"}),
+        ("forZones", ZONES, {"web"}),
+        ("forNodes", {"n1": "n1", "n2": "n2"}, {"unprobed"}),
+        ("forZones", dict.fromkeys(NODES, "elsewhere"), {"unprobed"}),
+    ],
+    ids=["same node", "same zone", "ignored, as incomplete", "ignored, as for no node"],
+)
+@in_virtual_time
+async def test_probes_that_hints_keep_on_the_node_prove_no_longer_way(kind, names, released):
+    """If the hints are ignored, `web` clears the lane of `unprobed`, but shares a link with `a`."""
+    failing = pods("n1", "n2", of="a")
+    unprobed = pods("n1", "n3", of="unprobed")
+    patches = (services("web", "a", "unprobed"), failing, unprobed, hinted(kind, names))
+    async with without_n1(*patches) as cluster:
+        cluster["n1"].unserved = {IPS["a"]}
+        assert announced_by("n1", await boot_n1(cluster)) == released
 
 
 @with_both_protocols

@@ -38,6 +38,14 @@ class Lane(NamedTuple):
         return [self._replace(path=path) for path in Path if path > self.path]
 
 
+class Link(NamedTuple):
+    """The part of a lane that leads to the Pods of one other node, such as a tunnel."""
+
+    home: NodeName
+    is_on_host: bool
+    entrance: Entrance
+
+
 def with_shorter(lanes: Iterable[Lane]) -> set[Lane]:
     """Return the lanes that work if these do."""
     return {each for lane in lanes for each in (lane, *lane.shorter())}
@@ -82,11 +90,18 @@ class Target(NamedTuple):
     namespace: str = ""
     is_on_host: bool = False
     """Whether its endpoints are outside the Pod network."""
+    confined: frozenset[NodeName] = frozenset()
+    """The nodes that topology hints leave only their own Pods."""
 
     @property
     def counts(self) -> bool:
         """Whether a service proxy treats its probes like its clients."""
         return bool(self.port) and not (self.is_local or self.is_selective)
+
+    @property
+    def shows_links(self) -> bool:
+        """Whether its probes take all its links, if there are enough of them."""
+        return self.counts or len(self.homes) == 1
 
     def counts_on(self, path: Path) -> bool:
         """Return whether failed probes can show a fault of a node that has this path to the Pods.
@@ -111,8 +126,13 @@ class Target(NamedTuple):
 
     def path(self, node: NodeName) -> Path:
         """Return where a node sends the address's traffic."""
-        return path_through(node, self.homes, is_local=self.is_local)
+        return path_through(node, self.homes, is_local=self.is_local or node in self.confined)
 
     def lane(self, node: NodeName) -> Lane:
         """Return the address's way through a node."""
         return Lane(self.path(node), self.is_on_host, self.entrance)
+
+    def links(self, node: NodeName) -> frozenset[Link]:
+        """Return the links from a node that the address's traffic may take."""
+        homes = () if self.path(node) is Path.LOCAL else self.homes - {node}
+        return frozenset(Link(home, self.is_on_host, self.entrance) for home in homes)

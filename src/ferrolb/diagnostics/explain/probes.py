@@ -81,7 +81,10 @@ class ProbeReports:
             ]
             same = [lane for lane in lanes if lane.path == path.name.lower()]
             # the way to remote Pods includes all that local ones need
-            if any(lane.answered for lane in (lanes if path is Path.LOCAL else same)):
+            comparable = lanes if path is Path.LOCAL else same
+            # topology hints can put the Service into a shorter lane
+            is_answering = node in self._answering_nodes(destination)
+            if is_answering or any(lane.answered for lane in comparable):
                 forwarding.add(node)
                 continue
             # on the Pods' own node, another Service may be silent by its own NetworkPolicy

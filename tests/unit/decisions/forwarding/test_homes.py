@@ -5,7 +5,7 @@ from ipaddress import ip_address
 import pytest
 
 from ferrolb.decisions.election import Findings, ProbeResults, node_id
-from ferrolb.decisions.forwarding import Peer, Target, homes_of
+from ferrolb.decisions.forwarding import Hint, Peer, Target, confined_nodes, homes_of
 from ferrolb.decisions.forwarding.context import Context
 from ferrolb.decisions.forwarding.suspicions import suspicions
 from ferrolb.model import AddressRanges, Endpoints
@@ -31,3 +31,35 @@ def test_a_failure_that_0_8_reports_counts_only_with_a_remote_pod(homes, is_susp
     prober = Peer([], Findings(results=frozenset({results})))
     ctx = Context("n1", targets={ip: Target(ip, "pool", "eth0", 80, homes)}, peers={"n2": prober})
     assert (ip in suspicions(ctx, signs=(), inherited=())) is is_suspected
+
+
+ZONES = {"n1": "a", "n2": "b", "n3": "b"}
+
+
+@pytest.mark.parametrize(
+    ("hints", "confined"),
+    [
+        ([Hint("n1", ["n1"]), Hint("n2", ["n2"])], {"n1", "n2"}),
+        ([Hint("n1", ["n1"]), Hint("n2")], set()),
+        ([Hint("n1", ["n1"]), Hint("n2", ["n1", "n2"])], {"n2"}),
+        ([Hint(name, zones=[zone]) for name, zone in ZONES.items()], {"n1"}),
+        ([Hint(name, [name], [zone]) for name, zone in ZONES.items()], {"n1", "n2", "n3"}),
+        ([Hint("n1", zones=["a"]), Hint("n2", ["n2"], ["b"]), Hint("n3", ["n3"], ["b"])], {"n1"}),
+        ([Hint("n1", zones=["a"]), Hint("n2")], set()),
+        ([Hint("n1", zones=["a"]), Hint("", zones=["a"])], set()),
+        ([Hint("n1", zones=["b"]), Hint("n4", zones=["c"])], set()),
+    ],
+    ids=[
+        "same node",
+        "an endpoint lacks the hint",
+        "another node's Pod is for it too",
+        "alone in its zone",
+        "nodes come before zones",
+        "zones apply if node hints are incomplete",
+        "an endpoint lacks the zone",
+        "an endpoint outside the cluster",
+        "no hint for its zone, or no zone",
+    ],
+)
+def test_which_nodes_hints_keep_on_their_own_pods(hints, confined):
+    assert confined_nodes(hints, lambda name: ZONES.get(name, "")) == confined

@@ -92,7 +92,7 @@ class Host:
         if self.monitor:
             self.monitor.report()
 
-    def _interface(self, name, addresses=(), segment="", **fields):
+    def _interface(self, name, addresses=(), segment="", *, has_link_local=True, **fields):
         index = self._indexes.setdefault(name, len(self._indexes) + 1)
         self.segments[index] = segment or name
         own = [ip_interface(text) for text in addresses]
@@ -100,7 +100,7 @@ class Host:
             index=index,
             name=name,
             mac=bytes([2, 0, 0, 0, index, self.number]),
-            link_local=ip_address(f"fe80::{index}:{self.number}"),
+            link_local=ip_address(f"fe80::{index}:{self.number}") if has_link_local else None,
             addresses=tuple(one.ip for one in own),
             subnets=frozenset(one.network for one in own if one.network.num_addresses > 1),
             assigned=tuple(

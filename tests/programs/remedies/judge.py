@@ -2,16 +2,15 @@
 
 import asyncio
 import re
-from datetime import UTC, datetime
 from typing import NamedTuple
 
 from tests.programs import sights
+from tests.programs.asking import containers, explain
 from tests.programs.cluster import ALL, HOLD_S, running
-from tests.programs.objects import locate, spec
+from tests.programs.objects import locate
 from tests.programs.remedies import shell
 from tests.programs.remedies.layouts import NAMED, NEW, NODES, PINNED, Layout
 
-from ferrolb.diagnostics.collect import ApiSource, Explainer, Survey
 from ferrolb.model import ServiceKey
 
 _KEY = ServiceKey(*locate(NEW)[1])
@@ -30,12 +29,13 @@ async def follow_remedies(seed):
     """Return the codes of the findings whose commands were run."""
     layout = Layout(seed)
     codes = []
-    async with running(ALL, layout.start, *_containers(layout), for_s=1) as cluster:
+    has_gossip = layout.start.get("Flags speaker", {}).get("gossip", True)
+    async with running(ALL, layout.start, containers(has_gossip=has_gossip), for_s=1) as cluster:
         cluster.change({key: each for key, each in layout.mistake.items() if key != NEW})
         await asyncio.sleep(1)
         cluster.change({NEW: layout.mistake[NEW]})
         await asyncio.sleep(HOLD_S)
-        answer = await explain(cluster)
+        answer = await explain(cluster, NEW)
         while (commands := shell.changing_commands(answer.do)) and len(codes) < _MAX_REMEDIES:
             story = "\n".join([f"seed {seed}, {layout.name}: {answer.verdict}", *answer.do])
             codes.append(str(answer.code))
@@ -44,7 +44,7 @@ async def follow_remedies(seed):
                 shell.run(cluster.server, command)
                 await asyncio.sleep(_COMMAND_S)
             await asyncio.sleep(HOLD_S)
-            after, next_answer = await fates(cluster), await explain(cluster)
+            after, next_answer = await fates(cluster), await explain(cluster, NEW)
             faults = [
                 *_untold_harm(answer.do, before, after),
                 *_untold_networks(answer.do, before, after, asked),
@@ -57,18 +57,6 @@ async def follow_remedies(seed):
             assert not faults, "\n".join([story, *faults, f"{before=}", f"{after=}"])
             answer = next_answer
     return codes
-
-
-def _containers(layout):
-    """Yield what `explain` reads of the speakers' Pods."""
-    has_gossip = layout.start.get("Flags speaker", {}).get("gossip", True)
-    container = {"image": "ferrolb", "args": ["--ml-bindaddr=$(POD_IP)" if has_gossip else "-v"]}
-    return (spec(f"Pod {name}", containers=[container]) for name in NODES)
-
-
-async def explain(cluster, key=_KEY):
-    cluster.server.server_time = datetime.now(UTC)
-    return await Explainer(Survey(ApiSource(cluster.server))).service(key)
 
 
 async def fates(cluster):

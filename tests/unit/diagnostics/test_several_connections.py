@@ -9,11 +9,13 @@ from unittest.mock import Mock
 import pytest
 from tests.fakes.memory_api import merge
 from tests.fakes.virtual_time import run_virtual
+from tests.support.cluster import node
+from tests.support.routing import bgp_ad, peer_object
 from tests.unit.diagnostics.explain.test_request_steps import KEY, ON_N2, SERVICE, SOUND
 
 from ferrolb.diagnostics.collect import FileSource, Survey, read_everything
 from ferrolb.diagnostics.collect.connecting import connect_to, connect_to_each
-from ferrolb.diagnostics.explain import Examination, cluster_status, explain_service
+from ferrolb.diagnostics.explain import Examination, cluster_status, explain_service, next_hops
 from ferrolb.diagnostics.report import render_text
 
 pytestmark = pytest.mark.rule("ASK-1")
@@ -59,8 +61,9 @@ def connect(tmp_path, monkeypatch):
         (tmp_path / "all.json").write_text(json.dumps({"kind": "List", "items": items}))
         decisions = asyncio.run(read_everything(Survey(FileSource(tmp_path))))
         services, replicated = [decisions.snapshot.services[KEY]], decisions.snapshot.replicated
-        ports = run_virtual(through(pods, connect_to(services, replicated=replicated)))
-        each = run_virtual(through(pods, connect_to_each(services, Mock(), replicated=replicated)))
+        spread = {"replicated": replicated, "next_hops": next_hops(decisions, services)}
+        ports = run_virtual(through(pods, connect_to(services, **spread)))
+        each = run_virtual(through(pods, connect_to_each(services, Mock(), **spread)))
         explained = explain_service(Examination(decisions), KEY, connections=ports)
         return explained, cluster_status(decisions, connections=each)
 
@@ -105,3 +108,25 @@ def test_sound_pods_get_ten_connections(connect, endpoints):
 )
 def test_a_single_pod_gets_no_second_connection(connect, endpoints):
     assert [answer.code for answer in connect([accept, refuse], endpoints)] == ["works", "works"]
+
+
+def routed_through(count):
+    return [bgp_ad(), peer_object(), *(node(f"n{number}") for number in range(3, count + 1))]
+
+
+@pytest.mark.parametrize("nodes", [2, 30])
+def test_one_pod_behind_several_nodes_is_tried_through_each(connect, nodes):
+    """The worst order for an even spread has the bad node last."""
+    answers = connect([*[accept] * (nodes - 1), drop], *routed_through(nodes))
+    assert ["connected only" in answer.verdict for answer in answers] == [True, True]
+
+
+def test_many_next_hops_do_not_delay_the_news_that_none_answers(connect):
+    explained, _ = connect([drop], *routed_through(30))
+    assert "does not connect" in explained.verdict
+
+
+def test_a_local_service_on_one_node_gets_no_second_connection(connect):
+    local = merge(SERVICE, {"spec": {"externalTrafficPolicy": "Local"}})
+    for answer in connect([accept, refuse], local, *routed_through(3)):
+        assert "connected only" not in answer.verdict

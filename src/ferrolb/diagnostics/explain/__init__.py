@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from ferrolb.diagnostics.explain.address import explain_address, users_of
 from ferrolb.diagnostics.explain.backends import are_backends_unread
+from ferrolb.diagnostics.explain.candidates import next_hops
 from ferrolb.diagnostics.explain.catalogue import CATALOGUE, Entry, Finding, Kind
 from ferrolb.diagnostics.explain.census import MAX_EXPLAINED, Census, State
 from ferrolb.diagnostics.explain.checks.examination import Examination
@@ -19,9 +20,9 @@ from ferrolb.diagnostics.explain.checks.replies import (
 )
 from ferrolb.diagnostics.explain.clients import Connection, Symptom
 from ferrolb.diagnostics.explain.conflicts import concerned_services
+from ferrolb.diagnostics.explain.failover_readiness import readiness
 from ferrolb.diagnostics.explain.failover_time import needless_moves
 from ferrolb.diagnostics.explain.finding import as_sentence
-from ferrolb.diagnostics.explain.forwarding import readiness
 from ferrolb.diagnostics.explain.migration.additions import additions
 from ferrolb.diagnostics.explain.migration.installed import Migration
 from ferrolb.diagnostics.explain.migration.report import check_migration, check_way_back
@@ -84,6 +85,7 @@ __all__ = [
     "needless_moves",
     "needs_all_services",
     "needs_explanations",
+    "next_hops",
     "readiness",
     "recent_moves",
     "reply_path_needs_endpoints",

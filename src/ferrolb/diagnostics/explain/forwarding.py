@@ -1,49 +1,22 @@
-"""What the forwarding check has found: nodes that do not serve, and if a failover would work."""
+"""What the forwarding check has found: nodes that do not serve, or are on probation."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce import addresses_of, failed_interfaces, is_routing
+from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.forwarding import cure_of, symptom_of
+from ferrolb.diagnostics.explain.candidates import candidates
 from ferrolb.diagnostics.explain.catalogue import of_nodes
 from ferrolb.diagnostics.report import Cause, name_some
-from ferrolb.model import Fault, FaultCause, FaultStage, ProbeOutcome
+from ferrolb.model import Fault, FaultCause, FaultStage
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator
+    from collections.abc import Collection
 
     from ferrolb.diagnostics.explain.catalogue import Finding
     from ferrolb.diagnostics.snapshot import Decisions
-    from ferrolb.model import IPAddress, JsonObject, NodeName, PoolName, Service
-
-
-class Readiness(NamedTuple):
-    """The nodes that may announce a pool's addresses, by what is known of them."""
-
-    serving: list[NodeName]
-    failing: list[NodeName]
-    unchecked: dict[str, list[NodeName]]
-    """By the reason why nothing is known."""
-
-    @property
-    def text(self) -> str:
-        """One line, with the bad news first."""
-        parts = [f"not serving: {name_some(self.failing)}"] if self.failing else []
-        parts += (f"not known: {name_some(nodes)} ({why})" for why, nodes in self.unchecked.items())
-        parts += [f"serving: {name_some(self.serving)}"] if self.serving else []
-        if len(self.serving) == 1 and not (self.failing or self.unchecked):
-            parts.append("no other node may announce")
-        return "; ".join(parts)
-
-    def as_json(self) -> JsonObject:
-        """Return it for `-o json`."""
-        return {
-            "serving": [*self.serving],
-            "notServing": [*self.failing],
-            "notKnown": {node: why for why, nodes in self.unchecked.items() for node in nodes},
-        }
+    from ferrolb.model import IPAddress, NodeName
 
 
 def not_serving(
@@ -95,9 +68,9 @@ def _describe_majority_failure(decisions: Decisions, fault: Fault) -> str:
         return ""
     snapshot = decisions.snapshot
     services = [each for each in snapshot.services.values() if fault.concerns(addresses_of(each))]
-    candidates = [*_candidates(decisions, services)]
-    failing = {node for _, node, is_failing in candidates if is_failing}
-    if len(failing) < 2 or 2 * len(failing) <= len({node for _, node, _ in candidates}):
+    found = [*candidates(decisions, services)]
+    failing = {each.node for each in found if each.has_fault}
+    if len(failing) < 2 or 2 * len(failing) <= len({each.node for each in found}):
         return ""
     if len(services) == 1:
         concerned = f"the Service {services[0].key}"
@@ -116,71 +89,3 @@ def _has_own_finding(decisions: Decisions, node: NodeName, fault: Fault) -> bool
     off = (each.name for each in decisions.facts[node].interfaces if not each.forwards)
     is_sysctl = (fault.stage, fault.cause) == (FaultStage.REPORTED, FaultCause.FORWARDING)
     return is_sysctl and fault.interface in off
-
-
-def readiness(decisions: Decisions) -> dict[PoolName, Readiness]:
-    """Return for each pool in use which nodes serve. Only steady probes show that."""
-    probes = defaultdict[tuple[str, str], set[str]](set)
-    for prober in decisions.facts.keys() - decisions.gaps.silent - decisions.gaps.without_api:
-        for probe in decisions.facts[prober].probes:
-            probes[probe.node, probe.pool].add(
-                ProbeOutcome.PASSING if probe.passes else probe.seen or ProbeOutcome.SILENT.value
-            )
-    fails = defaultdict[tuple["PoolName", "NodeName"], bool](bool)
-    for pool, node, is_failing in _candidates(decisions, decisions.snapshot.services.values()):
-        fails[pool, node] |= is_failing
-    found: dict[PoolName, Readiness] = {}
-    for (pool, node), is_failing in sorted(fails.items()):
-        own = found.setdefault(pool, Readiness([], [], {}))
-        if is_failing:
-            own.failing.append(node)
-        elif ProbeOutcome.PASSING in probes[node, pool]:
-            own.serving.append(node)
-        else:
-            why = max(probes[node, pool], default="") or _why_unprobed(decisions, node)
-            own.unchecked.setdefault(why, []).append(node)
-    return found
-
-
-def _why_unprobed(decisions: Decisions, node: NodeName) -> str:
-    facts = decisions.facts.get(node)
-    if "ConfigurationState" in decisions.snapshot.undefined:
-        return "no ConfigurationState CRD"
-    if facts is None and not decisions.snapshot.installation.is_metallb:
-        return "no report from a speaker"
-    is_on = facts and facts.gossip and facts.gossip.forwarding_check != "off"
-    return "not probed" if is_on else "no forwarding check"
-
-
-def _candidates(
-    decisions: Decisions, services: Iterable[Service]
-) -> Iterator[tuple[PoolName, NodeName, bool]]:
-    """Yield the nodes that may announce some Service of a pool, and whether they fail it."""
-    view = decisions.view
-    seen = set[object]()
-    for service in services:
-        ips = addresses_of(service) if view.announces(service) else ()
-        if not ips or (pool := view.pool_of(service, ips)) is None:
-            continue
-        advertisements = view.advertisements_for(service, pool)
-        eligibility = view.eligibility(advertisements)
-        endpoints = decisions.snapshot.endpoints.get(service.key)
-        failing = frozenset(failed_interfaces(service, ips, eligibility)).union(
-            node
-            for node, faults in decisions.faults.items()
-            if any(fault.is_shown and fault.concerns(ips) for fault in faults)
-        )
-        homes = endpoints.nodes if endpoints and service.is_local else None
-        if (kind := (pool, eligibility.eligible, homes, failing)) not in seen:
-            seen.add(kind)
-            nodes = eligibility.eligible.union(_routing_nodes(decisions, service, pool))
-            yield from ((pool, n, n in failing) for n in nodes if homes is None or n in homes)
-
-
-def _routing_nodes(decisions: Decisions, service: Service, pool: PoolName) -> Iterator[NodeName]:
-    view = decisions.view
-    if pool in view.routed_pools and (bgp := decisions.any_bgp):
-        peers = [*bgp.peers, *bgp.other_peers]
-        for node in view.nodes:
-            if is_routing(node, service, pool=pool, view=view, bgp=bgp, peers=peers):
-                yield node

@@ -60,6 +60,7 @@ def steps_line(steps: Iterable[Step]) -> Cause:
 BROKEN_BY: Final = {
     of_layer2.CLAIMED.code: Stage.ARRIVAL,
     of_layer2.NO_INTERFACE.code: Stage.ARRIVAL,
+    of_layer2.NO_NDP.code: Stage.ARRIVAL,
     of_layer2.SOCKET_NOT_OPENED.code: Stage.ARRIVAL,
     of_layer2.WRONG_INTERFACE.code: Stage.ARRIVAL,
     of_nodes.NOT_SERVING.code: Stage.NODE,
@@ -70,7 +71,6 @@ BROKEN_BY: Final = {
 MAY_BREAK: Final[dict[str, set[Stage]]] = {
     **{code: {stage} for code, stage in BROKEN_BY.items()},
     of_layer2.NO_CARRIER.code: {Stage.ARRIVAL},
-    of_layer2.NO_NDP.code: {Stage.ARRIVAL},
     of_layer2.NO_STRICT_ARP.code: {Stage.ARRIVAL},
     of_layer2.OUTSIDE_SUBNETS.code: {Stage.ARRIVAL},
     of_pools.NOT_ON_LAYER2.code: {Stage.ARRIVAL},

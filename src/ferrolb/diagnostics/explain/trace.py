@@ -78,7 +78,9 @@ class Trace:
         """The failed connection, if it has taken a client's way."""
         self._owners = {node for way in ways for node in way.places.get(str(ip), ())}
         """The nodes that announce the address on layer 2."""
-        self.nodes = sorted(self._owners.union(*(way.nodes for way in ways if not way.places)))
+        self._routing = {node for way in ways if not way.places for node in way.nodes}
+        """The nodes that announce it by BGP."""
+        self.nodes = sorted(self._owners | self._routing)
         self._facts = [decisions.facts[node] for node in self.nodes if node in decisions.facts]
         ports = (port.port for port in service.ports if port.protocol == "TCP")
         self._port = self.failure.port if self.failure else next(ports, 0)
@@ -230,7 +232,7 @@ class Trace:
 
     def _later_fault(self) -> Entry:
         if self._is_intermittent and self.broken not in {Stage.NODE, Stage.REPLY}:
-            return of_requests.INTERMITTENT
+            return of_requests.INTERMITTENT_BY_ROUTE if self._routing else of_requests.INTERMITTENT
         if self._symptom is Symptom.REFUSED and self.broken is not Stage.NODE:
             return of_requests.REFUSED
         if self.broken is Stage.REPLY:
@@ -257,6 +259,7 @@ class Trace:
         return {
             "service": self._service.key,
             "node": sorted(self.probes.silent) or self.nodes,
+            "announcers": self.nodes,
             "others": sorted(self.probes.controls),
             "homes": sorted(self._homes) or "the host of the endpoint",
             "ip": ip,

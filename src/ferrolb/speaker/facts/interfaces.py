@@ -19,13 +19,16 @@ from ferrolb.platform.net import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Collection, Iterable, Iterator, Mapping
 
     from ferrolb.platform.net import KernelInterface
     from ferrolb.speaker.interfaces.component import Interfaces
 
 MAX_SUBNETS: Final = 16
 """The most subnets of one interface that are published in the node's ConfigurationState."""
+
+_MAX_ADDRESSES: Final = 32
+"""The most addresses of the node that are published. More are those of Services, as with IPVS."""
 
 _PHYSICAL: Final = re.compile(r"(?:eth|bond|team|vlan|en[dopPs])\d|enx")
 """Name prefixes that tell NICs and their VLANs from the interfaces of Pods."""
@@ -37,6 +40,8 @@ class InterfaceSettings:
 
     interfaces: tuple[InterfaceFacts, ...] = ()
     filtering_interfaces: tuple[str, ...] = ()
+    interfaces_without_ndp: tuple[str, ...] = ()
+    addresses: tuple[str, ...] = ()
     routing: tuple[RoutingFacts, ...] = ()
     has_ipvs: bool = False
     lacks_strict_arp: bool = False
@@ -57,21 +62,39 @@ def read_interface_settings(interfaces: Interfaces, named: Collection[str]) -> I
     del shown[MAX_FACTS + 1 :]
     has_ipvs = any(interface.name == IPVS_INTERFACE for interface in interfaces.by_index.values())
     announcing = (interface.name for interface in shown if interface.index in interfaces.usable)
-    filtering = (
-        _name(interface)
+    usable = [
+        interface
         for interface in interfaces.by_index.values()
         if interface.index in interfaces.usable
         and (interface.name in named or interface.subnets or _PHYSICAL.match(interface.name))
-        and all(ip.version != 4 for ip in interface.addresses)
-        and read_rp_filter(interface.name)
+    ]
+    filtering = (
+        _name(interface)
+        for interface in usable
+        if all(ip.version != 4 for ip in interface.addresses) and read_rp_filter(interface.name)
     )
+    without_ndp = (_name(interface) for interface in usable if interface.link_local is None)
     return InterfaceSettings(
         filtering_interfaces=tuple(sorted(filtering)),
+        interfaces_without_ndp=tuple(sorted(without_ndp)),
+        addresses=_own_addresses(interfaces.of_node.values()),
         interfaces=tuple(_facts_of(interface, interfaces) for interface in shown),
         routing=tuple(_routing_facts(interfaces.by_index)),
         has_ipvs=has_ipvs,
         lacks_strict_arp=has_ipvs and any(map(answers_for_other_interfaces, announcing)),
     )
+
+
+def _own_addresses(interfaces: Iterable[KernelInterface]) -> tuple[str, ...]:
+    """Return the addresses that a BGPPeer can have as `sourceAddress`."""
+    found = {
+        ip
+        for interface in interfaces
+        if interface.name != IPVS_INTERFACE
+        for ip in interface.addresses
+        if not (ip.is_link_local or ip.is_loopback)
+    }
+    return tuple(sorted(map(str, found))) if len(found) <= _MAX_ADDRESSES else ()
 
 
 def _routing_facts(shown: Mapping[int, KernelInterface]) -> Iterator[RoutingFacts]:

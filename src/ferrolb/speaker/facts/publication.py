@@ -34,7 +34,7 @@ class Publication:
     def __init__(self) -> None:
         self.facts: NodeFacts | None = None
         self._limit = _RateLimit()
-        # Samples change with the Services, which must not delay the report of a fault.
+        # Samples and addresses can change with the Services, which must not delay a fault's report.
         self._lane_limit = _RateLimit()
 
     def offer(self, facts: NodeFacts, *, now: float) -> bool:
@@ -45,7 +45,8 @@ class Publication:
         if self.facts is None or _essence(facts) != _essence(self.facts):
             is_accepted = self._limit.take(now)
         else:
-            is_accepted = facts.lanes != self.facts.lanes and self._lane_limit.take(now)
+            has_changed = (facts.lanes, facts.addresses) != (self.facts.lanes, self.facts.addresses)
+            is_accepted = has_changed and self._lane_limit.take(now)
         if is_accepted:
             self.facts = facts
         return is_accepted
@@ -54,4 +55,4 @@ class Publication:
 def _essence(facts: NodeFacts) -> object:
     """Return a node report without write time, counters and samples, to detect relevant changes."""
     questions = [(question.address, bool(question.answered)) for question in facts.questions]
-    return replace(facts, written=facts.started, questions=(), lanes=()), questions
+    return replace(facts, written=facts.started, questions=(), lanes=(), addresses=()), questions

@@ -25,6 +25,7 @@ CONNECTED_INSIDE = WORKS.variant(
     "no fault found, but clients were not checked: this is {insider}, so its connections test "
     "only a service proxy{caveats}"
 )
+NOT_ALL_SERVING = WORKS.variant("a failover to {nodes:some} would not work now{caveats}")
 POOL_VALID = WORKS.variant("{usage}")
 NODE_ANNOUNCES = WORKS.variant("it announces {counts}")
 PEER_CONNECTED = WORKS.variant("the session is up on {count}")

@@ -40,11 +40,12 @@ NOT_REACHED = Entry(
     "the router {router} is not reached on port {port}",
     (
         "check that the router runs BGP and that no firewall blocks TCP port {port}",
+        "check the route from the node to the router. On {node}, run: ip route get {router}",
         ByHand("check peerAddress, sourceAddress, password and ebgpMultiHop"),
         "if the router only connects and never listens, give the speakers --bgp-listen-port",
     ),
     meaning="There is no TCP connection with the router.",
-    remedy="Check address, firewall and password.",
+    remedy="Check the address, the node's route to it, firewalls and the password.",
 )
 NOT_REACHED_WITH_PASSWORD = NOT_REACHED.variant(
     NOT_REACHED.text + ", or has another password", *NOT_REACHED.do

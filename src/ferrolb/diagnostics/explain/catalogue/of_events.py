@@ -140,6 +140,7 @@ NO_SECOND_ADDRESS = Entry(
     Severity.WARNING,
     (Kind.SERVICE,),
     "{message}",
+    ("add addresses of the other family to its pool, or remove the obstacle that is named",),
     meaning="A Service that prefers dual stack has only one address.",
     remedy="Add addresses of the other family to its pool.",
 )
@@ -150,7 +151,7 @@ ADDRESSES_MISSING = Entry(
     (Kind.SERVICE,),
     "{message}",
     meaning="A Service has fewer addresses than it asks for.",
-    remedy="Follow the message, or ask for fewer.",
+    remedy="Follow the advice of `explain`, or ask for fewer.",
 )
 
 MAINTENANCE_UNCLEAR = Entry(

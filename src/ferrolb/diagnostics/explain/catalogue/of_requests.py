@@ -49,6 +49,7 @@ _FAILED: Final = "; from here {result}"
 NO_ROUTE = NOT_CONNECTED.variant(
     "this machine or a router has no route to it" + _FAILED,
     "to see where the way ends, run here: traceroute -n {ip}",
+    "a router that has a BGP session but no route may filter it: check its import policy",
     _ASK_ROUTER,
 )
 UNRESOLVED = NOT_CONNECTED.variant(
@@ -75,6 +76,14 @@ REFUSED = NOT_CONNECTED.variant(
 INTERMITTENT = NOT_CONNECTED.variant(
     "from here {result}. Likely causes: one of its Pods, the way to that Pod, or a rate limit",
     "list the endpoints, and connect to each from {node:some}",
+    Look(),
+)
+INTERMITTENT_BY_ROUTE = NOT_CONNECTED.variant(
+    "from here {result}. Likely causes: a node that announces it ({announcers:some}), a stale "
+    "route, one of its Pods, or a rate limit",
+    _ASK_ROUTER,
+    "while a client connects, run on each next hop: tcpdump -nni any host {ip} and tcp port {port}",
+    "list the endpoints, and connect to each from these nodes",
     Look(),
 )
 STALLED = NOT_CONNECTED.variant(

@@ -45,3 +45,6 @@ def test_changes_add_up_to_what_is_told(
     )
     for name in ROUTERS:
         assert set(known[name].values()) == set(whole[name]) == set(table.routes_of(name))
+    for number in now:
+        table.set(ServiceKey("default", str(number)), {})
+    assert not any(vars(table).values()), "nothing remains of a router without routes"

@@ -179,7 +179,9 @@ def _resolve_allocation(
     namespaces: frozenset[Namespace] | None = None
     if draft.namespaces or draft.namespace_selectors:
         listed = frozenset(Namespace(name) for name in draft.namespaces)
-        namespaces = listed.union(*(matching(selector) for selector in draft.namespace_selectors))
+        matched = [matching(selector) for selector in draft.namespace_selectors]
+        is_shared = len(matched) == 1 and listed <= matched[0]  # many pools may select the same
+        namespaces = matched[0] if is_shared else listed.union(*matched)
     selectors = draft.service_selectors
     if namespaces is None and not selectors:
         selectors = (LabelSelector(),)

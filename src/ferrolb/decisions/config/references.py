@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import cached_property
 from typing import TYPE_CHECKING, Final, Generic, TypeVar
 
 from ferrolb.decisions.config.errors import MAX_ERRORS_PER_OBJECT, Issue
@@ -33,7 +34,6 @@ class LabelIndex(Generic[_Name]):
         self.names = frozenset(labels)
         self._kind = kind
         self._labels = labels
-        self._by_key: dict[str, dict[str, list[_Name]]] = {}
         self.used_keys: set[str] = set()
         """The label keys of all selectors that were passed to `select`."""
 
@@ -60,24 +60,22 @@ class LabelIndex(Generic[_Name]):
         return [Issue(f"spec.{field}", text)]
 
     def _candidates(self, selector: LabelSelector) -> Collection[_Name]:
-        narrowed = (
-            [
-                name
-                for value in requirement.values
-                for name in self._names_by_label_value(requirement.key).get(value, ())
-            ]
-            for requirement in selector.requirements
-            if requirement.operator is Operator.IN
-        )
-        return min(narrowed, key=len, default=self.names)
+        narrowed: list[Collection[_Name]] = [self.names]
+        for requirement in selector.requirements:
+            if requirement.operator in (Operator.IN, Operator.EXISTS):
+                by_value = self._by_label.get(requirement.key, {})
+                values = requirement.values if requirement.operator is Operator.IN else by_value
+                narrowed.append([name for value in values for name in by_value.get(value, ())])
+        return min(narrowed, key=len)
 
-    def _names_by_label_value(self, key: str) -> Mapping[str, Sequence[_Name]]:
-        if key not in self._by_key:
-            found = self._by_key[key] = {}
-            for name, own in self._labels.items():
-                if key in own:
-                    found.setdefault(own[key], []).append(name)
-        return self._by_key[key]
+    @cached_property
+    def _by_label(self) -> Mapping[str, Mapping[str, Sequence[_Name]]]:
+        """The objects by key and value. One pass serves all selectors, whatever their keys."""
+        found: dict[str, dict[str, list[_Name]]] = {}
+        for name, own in self._labels.items():
+            for key, value in own.items():
+                found.setdefault(key, {}).setdefault(value, []).append(name)
+        return found
 
 
 def missing_names(

@@ -2,6 +2,7 @@
 
 import signal
 import sys
+from collections.abc import Collection
 from dataclasses import replace
 from pathlib import Path
 from typing import Final, NoReturn
@@ -10,7 +11,7 @@ import click
 from tests.support.metallb_published import with_manifest
 
 from bench import pages, saved
-from bench.cases import CASES, steps
+from bench.cases import CASES, Step, steps
 from bench.planned import results as planned_results
 from bench.planned import run as planned_work
 from bench.planned import table as planned_table
@@ -41,6 +42,7 @@ has got for it.
 Each step's results are kept until FerroLB's code, MetalLB, Python, Kubernetes or the machine
 changes, so an interrupted run resumes. A failed step is reported and left out, with exit status 1.
 A run of all cases beside MetalLB replaces bench/results.jsonl, from which it also resumes.
+With --publish, the named cases replace only their own samples there.
 Whenever committed samples change, the manual's figures are written again, as by `make docs`.
 \b
 The case `trouble` runs only if it is named, and alone. It measures what bench/trouble/results.jsonl
@@ -61,7 +63,8 @@ own go to the folder of --results, as its timelines always do.
 @click.option(
     "--runs",
     type=click.IntRange(1),
-    help="Of `speakers`, `bgp`, `rest` and `clients` (default 3), `trouble` (5), `planned` (1).",
+    help="Of `speakers`, `bgp`, `rest`, `clients` and `planned` (default 3), `trouble` (5), "
+    "and `arrival` (at least 3).",
 )
 @click.option(
     "--row",
@@ -103,6 +106,7 @@ own go to the folder of --results, as its timelines always do.
 )
 @click.option("--quick", is_flag=True, help="Tiny sizes and one run: shows only that it works.")
 @click.option("--dev-server", is_flag=True, help="Use `ferrolb devserver` wherever possible.")
+@click.option("--publish", is_flag=True, help="With --case: store them in bench/results.jsonl.")
 @click.option("--kept-only", is_flag=True, help="Measure nothing; report the kept results.")
 @click.option(
     "--page",
@@ -128,6 +132,7 @@ def main(  # noqa: PLR0913 - one for each option
     image: Path | None,
     quick: bool,
     dev_server: bool,
+    publish: bool,
     kept_only: bool,
     page: Path | None,
     results: Path,
@@ -157,24 +162,45 @@ def main(  # noqa: PLR0913 - one for each option
         work = planned_work.Plan(
             columns=[] if kept_only else _columns(columns),
             events=list(dict.fromkeys(events or (["scale"] if quick else EVENTS))),
-            runs=runs or 1,
+            runs=runs or sizes.repeats,
             is_anew=anew or quick,
             labs=labs or 1,
             image=image,
             timelines=results,
         )
         _planned(work, results / "planned.jsonl" if quick else planned_results.PUBLISHED, page)
-    wanted = list(steps(cases or CASES, runs=runs or sizes.repeats, has_metallb=has_metallb()))
+    is_comparable = sizes == Sizes() and has_metallb()
+    if publish and not is_comparable:
+        raise click.UsageError("--publish needs MetalLB, and neither --quick nor --dev-server")
+    wanted = list(
+        steps(
+            cases or CASES,
+            runs=runs or sizes.repeats,
+            least_runs=sizes.repeats,
+            has_metallb=has_metallb(),
+        )
+    )
     circumstances = saved.Circumstances.now(sizes, metallb=metallb and with_manifest(metallb))
     kept = saved.Saved(results, circumstances)
     if not kept_only:
         run([step for step in wanted if cases or step not in kept.run.done], kept)
-    is_published = not cases and sizes == Sizes() and has_metallb() and bool(kept.run.done)
+    is_published = is_comparable and (publish or not cases) and bool(kept.run.done)
     if is_published:
-        kept.run.write(saved.PUBLISHED)
+        _publish(kept.run, wanted if cases else None)
     click.echo(to_tables(kept.run, cases or CASES))
     _write_figures(page, is_published=is_published, run=kept.run)
     sys.exit(not kept.run.done.keys() >= {*wanted})
+
+
+def _publish(run: saved.Run, only: Collection[Step] | None) -> None:
+    """Replace the committed samples; with `only`, those of the cases that have all these steps."""
+    if only is not None:
+        incomplete = {step.case for step in only if step not in run.done}
+        for case in sorted(incomplete):
+            click.echo(f"The case `{case}` lacks a step, and is not published.", err=True)
+        complete = [step for step in only if step.case not in incomplete]
+        run = saved.Run.read(saved.PUBLISHED).with_cases_of(run, complete)
+    run.write(saved.PUBLISHED)
 
 
 def _checked_metallb() -> str:

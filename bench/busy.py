@@ -1,4 +1,4 @@
-"""The cases `many`, `busy` and `starved`: many addresses move, and speakers have little CPU."""
+"""The cases `many`, `thousand`, `busy` and `starved`: many addresses move, or CPU is scarce."""
 
 import time
 from contextlib import ExitStack
@@ -31,6 +31,16 @@ def measure_many(trial: Trial) -> None:
                 _measure_death(trial, cluster, f"{family}_{count}")
                 _measure_death(trial, cluster, f"{family}_{count}_{_REQUESTED_M}m", _REQUESTED_M)
             _record(trial, f"{family}_needless", cluster.needless_moves.total())
+
+
+def measure_thousand(trial: Trial) -> None:
+    """Record the largest IPv4 failover of `many` alone, several times."""
+    with three_nodes(trial, PHYSICAL) as cluster:
+        cluster.grow(min(MANY[-1], trial.sizes.services), staying=_STAYING)
+        for run in range(trial.sizes.repeats):
+            if run:
+                cluster.revive()
+            _record(trial, "last_s", cluster.death(None).last_s)
 
 
 def measure(trial: Trial) -> None:

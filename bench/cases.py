@@ -35,6 +35,8 @@ class Case:
     by_turns: bool = True
     """MetalLB gets its own run. Otherwise it runs in the same lab, or has no counterpart."""
     is_repeated: bool = False
+    varies: bool = False
+    """Its runs differ so much that `--runs` cannot lower their number."""
     phases: tuple[str, ...] = ()
     """The names that it passes to `Trial.phase`."""
 
@@ -45,9 +47,13 @@ class Case:
 
 
 CASES: Final = {
+    "arrival": Case(
+        speakers.measure_arrival, is_repeated=True, varies=True, phases=("create", "start")
+    ),
     "speakers": Case(speakers.measure, is_repeated=True, phases=("create", "move", "start")),
     "bgp": Case(bgp.measure, is_repeated=True, phases=("create", "latency", "start")),
     "outage": Case(large.measure_outages, by_turns=False),
+    "restart": Case(large.measure_restarts, by_turns=False),
     "takeover": Case(takeover.measure, by_turns=False),
     "bfd": Case(bfd_speed.measure, by_turns=False),
     "failover": Case(faults.measure),
@@ -59,6 +65,7 @@ CASES: Final = {
     "rest": Case(rest.measure, is_repeated=True),
     "virtual": Case(partial(rest.measure, flags=(VIRTUAL,))),
     "many": Case(busy.measure_many),
+    "thousand": Case(busy.measure_thousand, by_turns=False),
     "busy": Case(busy.measure),
     "starved": Case(busy.measure_starved, by_turns=False),
     "large": Case(large.measure_changes, by_turns=False),
@@ -78,12 +85,12 @@ class Step(NamedTuple):
         return f"{self.case}-{self.product}-{self.run}"
 
 
-def steps(names: Iterable[str], *, runs: int, has_metallb: bool) -> Iterator[Step]:
+def steps(names: Iterable[str], *, runs: int, least_runs: int, has_metallb: bool) -> Iterator[Step]:
     """Yield the first run of each case before any second one, so that all rows come early."""
     cases = {name: CASES[name] for name in names}
-    for run in range(1, runs + 1):
+    for run in range(1, max(runs, least_runs) + 1):
         for name, case in cases.items():
-            if run == 1 or case.is_repeated:
+            if run == 1 or (case.is_repeated and run <= runs) or case.varies:
                 yield Step(name, Product.FERROLB, run)
                 if has_metallb and case.by_turns:
                     yield Step(name, Product.METALLB, run)

@@ -46,6 +46,9 @@ from ferrolb.speaker.watches import CHECK_SPREAD_S
 _OURS: Final = NodeName("n1")
 _BOTH: Final = (_OURS, NodeName("n2"))
 
+_SERVER: Final = "envtest"
+"""The lab's program that runs kube-apiserver and etcd."""
+
 _OUTAGE_S: Final = 10
 _RECONNECT_S: Final = 60
 """The longest backoff of MetalLB's watches, which repeated outages reach."""
@@ -66,6 +69,12 @@ async def measure_outages(trial: Trial) -> None:
     """The case `outage`; it has fewer Nodes, because each delays the speaker's lists."""
     async with _cluster(trial, trial.sizes.outage_nodes) as cluster:
         await cluster.measure_outages()
+
+
+async def measure_restarts(trial: Trial) -> None:
+    """The case `restart`, in the cluster of `outage`."""
+    async with _cluster(trial, trial.sizes.outage_nodes) as cluster:
+        await cluster.measure_restarts()
 
 
 @asynccontextmanager
@@ -120,8 +129,19 @@ class _Cluster:
             await asyncio.sleep(_OUTAGE_S)
             async with self._counting("outage"):
                 self._heal("api-stop")
-                listed_s = DEFAULT_BACKOFF.cap_s + self._nodes * CHECK_SPREAD_S
-                await asyncio.sleep(max(_RECONNECT_S, listed_s))
+                await self._await_reconnection()
+
+    async def measure_restarts(self) -> None:
+        self._heal("stop")
+        await self._cpu_s_when_quiet()
+        for _ in range(self._trial.sizes.repeats):
+            async with self._counting("restart"):
+                self._lab.fault("restart", _SERVER)
+                await self._await_reconnection()
+
+    async def _await_reconnection(self) -> None:
+        listed_s = DEFAULT_BACKOFF.cap_s + self._nodes * CHECK_SPREAD_S
+        await asyncio.sleep(max(_RECONNECT_S, listed_s))
 
     def _heal(self, fault: str) -> None:
         for node in _BOTH:

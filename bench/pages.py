@@ -1,6 +1,7 @@
 """Write every figure of the manual from the committed samples. Part of `make docs`."""
 
 import zlib
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Final, Self
@@ -22,6 +23,11 @@ from bench.versions import MixedVersionsError
 
 _TEMPLATES: Final = Path(__file__).parent
 _HEAD: Final = "<!-- `make docs` writes this page from bench/{template} and the samples. -->\n\n"
+_LATER: Final = (
+    "\nThe case `{case}` was measured later: FerroLB {ferrolb.name} and MetalLB {metallb}, with "
+    "{python} and {kubernetes}, on {machine[cores]} cores of {machine[cpu]} and {machine[kernel]}. "
+    "Other programs kept {others_cores:.2f} cores busy."
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,6 +37,7 @@ class Samples:
     run: saved.Run
     trouble: trouble_results.Results
     planned: list[planned_results.Sample]
+    earlier_planned: list[planned_results.Sample]
 
     @classmethod
     def published(cls) -> Self:
@@ -38,12 +45,14 @@ class Samples:
             run=saved.Run.read(saved.PUBLISHED),
             trouble=trouble_results.Results(trouble_results.PUBLISHED),
             planned=planned_results.Results(planned_results.PUBLISHED).read(),
+            earlier_planned=planned_results.Results(planned_results.EARLIER).read(),
         )
 
     def checksum(self) -> int:
         """Return a number that changes with any sample, also one that moves no median."""
         samples = [self.run.done[step] for step in sorted(self.run.done)]
-        return zlib.crc32(msgspec.json.encode([samples, self.trouble.samples, self.planned]))
+        others = [self.trouble.samples, self.planned, self.earlier_planned]
+        return zlib.crc32(msgspec.json.encode([samples, *others]))
 
 
 def to_pages(samples: Samples, page: Path) -> dict[Path, str]:
@@ -52,13 +61,14 @@ def to_pages(samples: Samples, page: Path) -> dict[Path, str]:
     fields = {
         **asdict(run.circumstances),
         **asdict(run.circumstances.sizes),
-        **_effort(run),
+        **_effort([done for done in run.done.values() if not done.circumstances]),
+        "later": "".join(_later_cases(run)),
         "checksum": samples.checksum(),
         "headlines": tables.headline_table(run),
         "tables": {case: tables.detail_table(run, case) for case in SECTIONS},
         "trouble": trouble_table.to_table(samples.trouble, list(ROWS)),
         "trouble_versions": trouble_table.to_versions(samples.trouble),
-        "planned": planned_table.to_parts(samples.planned),
+        "planned": planned_table.to_parts(samples.planned, samples.earlier_planned),
         "planned_versions": planned_table.to_versions(samples.planned),
     }
     paths = {"benchmarks.md": page, "measurements.md": page.with_name("measurements.md")}
@@ -85,9 +95,18 @@ def _fill(template: str, fields: dict[str, object]) -> str:
     return text.format(template=template, **fields)
 
 
-def _effort(run: saved.Run) -> dict[str, float]:
-    took_s = sum(done.took_s for done in run.done.values())
-    others_s = sum(done.others_cores * done.took_s for done in run.done.values())
+def _later_cases(run: saved.Run) -> Iterator[str]:
+    """Yield a line for each case that was measured apart from the others."""
+    for case in SECTIONS:
+        own = run.circumstances_of(case)
+        if own != run.circumstances:
+            steps = [done for step, done in run.done.items() if step.case == case]
+            yield _LATER.format(case=case, **asdict(own), **_effort(steps))
+
+
+def _effort(steps: Sequence[saved.Done]) -> dict[str, float]:
+    took_s = sum(done.took_s for done in steps)
+    others_s = sum(done.others_cores * done.took_s for done in steps)
     return {"minutes": took_s / 60, "others_cores": others_s / took_s if took_s else 0}
 
 

@@ -30,8 +30,10 @@ def with_figures(readme: str, run: Run, planned: Sequence[Sample]) -> str:
 
 
 def _names(run: Run, planned: Sequence[Sample]) -> tuple[str, str]:
-    ours = [run.circumstances.ferrolb, *versions_of(planned, Product.FERROLB)]
-    theirs = [Version.released(run.circumstances.metallb), *versions_of(planned, Product.METALLB)]
+    shown = [run.circumstances_of(case) for case in ("many", "connections", "large")]
+    ours = [each.ferrolb for each in shown] + versions_of(planned, Product.FERROLB)
+    theirs = [Version.released(each.metallb) for each in shown]
+    theirs += versions_of(planned, Product.METALLB)
     table = "the README's table"
     release, _, _manifest = only_name(theirs, table=table).partition(" (")
     return only_name(ours, table=table), release

@@ -84,6 +84,11 @@ SECTIONS: Final = {
         "many-addresses",
         [*_many_rows("ipv4", "IPv4"), *_many_rows("dual", "dual-stack")],
     ),
+    "thousand": Section(
+        "A node with 1,000 IPv4 addresses dies, repeatedly",
+        "many-addresses",
+        [Row("last_s", "until the last has moved", "s")],
+    ),
     "busy": Section(
         "Busy nodes, `--failover-time=3s`",
         "busy-and-virtual-nodes",
@@ -174,8 +179,8 @@ SECTIONS: Final = {
             Row("cpu_s", "CPU for that", "s"),
         ],
     ),
-    "speakers": Section(
-        "Speakers, {services:,} Services",
+    "arrival": Section(
+        "Speakers, {services:,} Services: durations",
         "speakers-with-many-services",
         [
             Row(
@@ -186,6 +191,19 @@ SECTIONS: Final = {
                 "to finish its current task or garbage collection.",
             ),
             Row("control_ms", "control: longest delay of an idle process", "ms", is_control=True),
+            Row(
+                "start_s",
+                "time to announce everything after a start",
+                "s",
+                reason="Loading Python code takes about as much CPU time as MetalLB needs "
+                "to announce 1,000 Services.",
+            ),
+        ],
+    ),
+    "speakers": Section(
+        "Speakers, {services:,} Services",
+        "speakers-with-many-services",
+        [
             Row("rss_mb", "memory", "MB"),
             Row("move_s", "`--restart-grace=0`: half of the addresses move", "s"),
             Row(
@@ -198,13 +216,6 @@ SECTIONS: Final = {
                 "move_writes",
                 "`--restart-grace=0`: writes for the move",
                 reason=_WRITES,
-            ),
-            Row(
-                "start_s",
-                "time to announce everything after a start",
-                "s",
-                reason="Loading Python code takes about as much CPU time as MetalLB needs "
-                "to announce 1,000 Services.",
             ),
             Row(
                 "start_cpu_s",
@@ -263,12 +274,20 @@ SECTIONS: Final = {
             Row("rest_api_kb", "API traffic at rest", "kB"),
             Row(
                 "outage_api_kb",
-                "API traffic after an outage",
+                "API traffic after cut connections",
                 "kB",
                 reason="The speaker [lists everything again](api-client.md#when-the-api-is-away), "
                 "in case etcd was restored. Most of the traffic is EndpointSlices.",
             ),
-            Row("outage_cpu_s", "CPU after an outage", "s"),
+            Row("outage_cpu_s", "CPU after cut connections", "s"),
+        ],
+    ),
+    "restart": Section(
+        "The API server restarts, {outage_nodes:,} Nodes",
+        "a-large-cluster",
+        [
+            Row("restart_api_kb", "API traffic after a restart", "kB"),
+            Row("restart_cpu_s", "CPU after a restart", "s"),
         ],
     ),
     "rest": Section(
@@ -309,8 +328,8 @@ HEADLINES: Final = {
     ("controller", "all_s"): "{services:,} new Services get their addresses",
     ("speakers", "move_s"): "half of {services:,} addresses move, with `--restart-grace=0`",
     ("speakers", "move_cpu_s"): "CPU for that move, with `--restart-grace=0`",
-    ("speakers", "start_s"): "starting speakers announce {services:,} Services on layer 2",
-    ("speakers", "arp_ms"): "slowest ARP reply while {services:,} Services are created",
+    ("arrival", "start_s"): "starting speakers announce {services:,} Services on layer 2",
+    ("arrival", "arp_ms"): "slowest ARP reply while {services:,} Services are created",
     ("bgp", "start_s"): "a starting speaker advertises {routes:,} BGP routes",
     ("pods", "cpu_share"): "an idle speaker Pod's CPU, with one Service",
     ("pods", "uncached_mib"): "that Pod's memory, without cached files",
@@ -318,7 +337,9 @@ HEADLINES: Final = {
     ("rest", "packets_per_s"): "an idle node's packets a second",
     ("speakers", "rss_mb"): "a speaker's memory with {services:,} Services",
     ("large", "rss_mb"): "a speaker's memory among {large_nodes:,} Nodes",
-    ("outage", "outage_api_kb"): "a speaker's API traffic after an outage, {outage_nodes:,} Nodes",
+    ("outage", "outage_api_kb"): "a speaker's API traffic after its connections are cut, "
+    "{outage_nodes:,} Nodes",
+    ("restart", "restart_api_kb"): "the same after the API server restarts",
 }
 """The rows of `benchmarks.md`: what users feel, won or lost. All others are in `measurements.md`.
 

@@ -1,8 +1,9 @@
 """The samples of the ordinary cases: a line for the circumstances, then one for each step."""
 
 import hashlib
+from collections.abc import Collection
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final, Self
 
@@ -53,6 +54,8 @@ class Done:
     others_cores: float
     """How many cores other programs kept busy meanwhile, on average."""
     samples: list[Sample]
+    circumstances: Circumstances | None = None
+    """Its own, if it was measured later than the run that has it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +70,19 @@ class Run:
         first, _, others = path.read_bytes().partition(b"\n")
         steps = msgspec.json.Decoder(Done).decode_lines(others)
         return cls(msgspec.json.decode(first, type=Circumstances), {one.step: one for one in steps})
+
+    def circumstances_of(self, case: str) -> Circumstances:
+        """Return under which circumstances all steps of a case were measured."""
+        own = (done.circumstances for step, done in self.done.items() if step.case == case)
+        return next(own, None) or self.circumstances
+
+    def with_cases_of(self, later: "Run", steps: Collection[Step]) -> "Run":
+        """Return this run with these steps of another, in place of all steps of their cases."""
+        cases = {step.case for step in steps}
+        own = None if later.circumstances == self.circumstances else later.circumstances
+        kept = {step: done for step, done in self.done.items() if step.case not in cases}
+        added = {step: replace(later.done[step], circumstances=own) for step in steps}
+        return Run(self.circumstances, kept | added)
 
     def write(self, path: Path) -> None:
         """Replace the file in one step, so that an interruption loses nothing."""
@@ -101,5 +117,6 @@ def _earlier_run(circumstances: Circumstances, *paths: Path) -> Run | None:
         with suppress(FileNotFoundError, msgspec.DecodeError):
             run = Run.read(path)
             if run.circumstances == circumstances:
-                return run
+                own = {step: done for step, done in run.done.items() if not done.circumstances}
+                return Run(circumstances, own)
     return None

@@ -1,10 +1,15 @@
-"""The case `speakers`: many Services arrive, half of them move, and all speakers start."""
+"""Many Services arrive, half of them move, and all speakers start.
+
+The case `speakers` does all three, and waits for the API writes. The case `arrival` takes only the
+two durations that vary most, so that it can be repeated more often.
+"""
 
 import asyncio
 import subprocess
 import sys
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import contextmanager
 from functools import partial
 from ipaddress import ip_address
 from pathlib import Path
@@ -53,6 +58,23 @@ _POLL_PER_CLAIM_S: Final = 0.002
 
 
 def measure(trial: Trial) -> None:
+    with _speakers(trial) as speakers:
+        speakers.grow()
+        trial.record(rss_mb=speakers.rss_mb())
+        speakers.stop(killed=speakers.move())
+        speakers.record_start_costs()
+        record_breaches(trial, speakers.stage)
+
+
+def measure_arrival(trial: Trial) -> None:
+    with _speakers(trial) as speakers:
+        trial.record(**speakers.grow())
+        speakers.stop()
+        trial.record(start_s=speakers.start())
+
+
+@contextmanager
+def _speakers(trial: Trial) -> Iterator["_Speakers"]:
     options = LabOptions(
         name="bench",
         root=trial.folder,
@@ -62,28 +84,26 @@ def measure(trial: Trial) -> None:
         speaker_arguments=(NO_GRACE,),
     )
     with lab_of(options, is_metallb=trial.is_metallb) as lab:
-        stage = Stage.of(lab)
-        speakers = _Speakers(stage, trial)
-        speakers.grow()
-        speakers.start(killed=speakers.move())
-        record_breaches(trial, stage)
+        yield _Speakers(Stage.of(lab), trial)
 
 
 class _Speakers:
     """The three speakers of a lab."""
 
     def __init__(self, stage: Stage, trial: Trial) -> None:
-        self._stage = stage
+        self.stage = stage
         self._lab = stage.lab
         self._trial = trial
         self._nodes = [NodeName(node.name) for node in stage.status.nodes]
+        self._killed: NodeName | None = None
+        self._writes_before_start = 0
         self._addresses = {ip_address(address_text(n)) for n in range(trial.sizes.services)}
 
-    def grow(self) -> None:
-        """Create the Services, while the lab asks for the address of its own one."""
+    def grow(self) -> dict[str, float]:
+        """Create the Services; return how late the lab's own one was answered meanwhile."""
         self._announce_from(self._nodes[:2])  # so that one has half of them
         self._quiet()
-        self._stage.stir()
+        self.stage.stir()
         argv = self._lab.enter_argv("client", [sys.executable, "-P", sleeper.__file__])
         with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as control:
             since = time.monotonic()
@@ -92,13 +112,13 @@ class _Speakers:
                 self._await_claims(since, self._addresses)
             self._quiet()
             control_ms = float(control.communicate()[0])
-        spans = self._stage.witness.timeline(since)[IPV4]
-        self._stage.judge.resume(interval_s=_RARE_PROBE_S)
-        self._trial.record(
-            arp_ms=max((1000 * (end - begin) for begin, end in silences(spans)), default=0.0),
-            control_ms=control_ms,
-            rss_mb=max(usage.rss_mb for usage in self._usages().values()),
-        )
+        spans = self.stage.witness.timeline(since)[IPV4]
+        self.stage.judge.resume(interval_s=_RARE_PROBE_S)
+        arp_ms = max((1000 * (end - begin) for begin, end in silences(spans)), default=0.0)
+        return {"arp_ms": arp_ms, "control_ms": control_ms}
+
+    def rss_mb(self) -> float:
+        return max(usage.rss_mb for usage in self._usages().values())
 
     def move(self) -> NodeName:
         """Kill the speaker with the most addresses, and return its node."""
@@ -108,7 +128,7 @@ class _Speakers:
         writes_before = self._quiet()
         before = self._usages()
         with self._trial.phase("move"):
-            struck = self._stage.judge.fault("kill", victim)
+            struck = self.stage.judge.fault("kill", victim)
             last = self._await_claims(struck.at, owned[victim], but=victim)
         writes = self._quiet() - writes_before
         after = self._usages(but=victim)
@@ -116,37 +136,43 @@ class _Speakers:
         self._trial.record(move_s=last - struck.at, move_cpu_s=cpu_s, move_writes=writes)
         return victim
 
-    def start(self, *, killed: NodeName) -> None:
-        """Stop the other speakers, and start all without their status objects."""
+    def stop(self, *, killed: NodeName | None = None) -> None:
+        """Stop the speakers that still run, and delete their status objects."""
+        self._killed = killed
         for node in self._nodes:
             if node != killed:
-                self._stage.judge.fault("stop", node)
+                self.stage.judge.fault("stop", node)
         asyncio.run(_delete_statuses(self._lab.kubeconfig))
         self._announce_from(self._nodes)
-        writes = self._quiet()
+        self._writes_before_start = self._quiet()
+
+    def start(self) -> float:
+        """Start all speakers; return the seconds until the last address is announced."""
         with self._trial.phase("start"):
             since = time.monotonic()
             for node in self._nodes:
-                self._stage.judge.heal("kill" if node == killed else "stop", node)
-            last = self._await_claims(since, self._addresses)
+                self.stage.judge.heal("kill" if node == self._killed else "stop", node)
+            return self._await_claims(since, self._addresses) - since
+
+    def record_start_costs(self) -> None:
+        self.start()
         self._trial.record(
-            start_s=last - since,
-            start_writes=self._quiet() - writes,
+            start_writes=self._quiet() - self._writes_before_start,
             start_cpu_s=max(usage.cpu_s for usage in self._usages().values()),
         )
 
     def _announce_from(self, nodes: Collection[NodeName]) -> None:
         """Let no other nodes announce anything, which may move every address."""
         for ip in (IPV4, IPV6):
-            self._stage.judge.expect(ip)
-        self._stage.judge.permit(self._addresses)
+            self.stage.judge.expect(ip)
+        self.stage.judge.permit(self._addresses)
         asyncio.run(_announce_from(self._lab.kubeconfig, nodes))
 
     def _owners(self) -> dict[IPAddress, NodeName]:
         """Return which node claimed each address of the many last."""
         return {
             one.ip: one.node
-            for one in self._stage.witness.claims()
+            for one in self.stage.witness.claims()
             if one.kind.is_claim and one.ip in POOL_RANGE
         }
 
@@ -156,7 +182,7 @@ class _Speakers:
         first: dict[IPAddress, float] = {}
         while time.monotonic() < deadline:
             time.sleep(max(_POLL_S, len(wanted) * _POLL_PER_CLAIM_S))
-            for claim in self._stage.witness.claims(since):
+            for claim in self.stage.witness.claims(since):
                 if claim.kind.is_claim and claim.node != but and claim.ip in wanted:
                     first.setdefault(claim.ip, claim.t)
             if len(first) == len(wanted):
@@ -178,7 +204,7 @@ class _Speakers:
 
     def _usages(self, *, but: str = "") -> Mapping[NodeName, Usage]:
         return {
-            node: usage_of(self._lab, node, self._stage.speaker_pid(node))
+            node: usage_of(self._lab, node, self.stage.speaker_pid(node))
             for node in self._nodes
             if node != but
         }

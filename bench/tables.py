@@ -63,6 +63,7 @@ def headline_table(run: Run) -> str:
     for (case, figure), label in HEADLINES.items():
         line = _line(run, case, figure)
         link = f"[{_with_sizes(label, run)}](measurements.md#{SECTIONS[case].anchor})"
+        link += _version_mark(run, case)
         lines.append(replace(line, row=replace(line.row, label=link)))
     return _table("less is better", lines) + _loss_reasons(lines)
 
@@ -87,7 +88,13 @@ def table_row(cells: Sequence[str]) -> str:
 
 
 def _title(run: Run, case: str) -> str:
-    return _with_sizes(SECTIONS[case].title, run)
+    return _with_sizes(SECTIONS[case].title, run) + _version_mark(run, case)
+
+
+def _version_mark(run: Run, case: str) -> str:
+    """Name FerroLB's version if a case was measured later than the others."""
+    own = run.circumstances_of(case)
+    return "" if own == run.circumstances else f" ({own.ferrolb.name})"
 
 
 def _with_sizes(text: str, run: Run) -> str:

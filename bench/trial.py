@@ -10,6 +10,9 @@ from typing import Final, NamedTuple
 from bench.progress import Progress
 from bench.servers import Server
 
+LEAST_RUNS: Final = 3
+"""How many runs each product needs for a figure that varies much."""
+
 
 class Product(StrEnum):
     """Whose programs are measured."""
@@ -32,7 +35,7 @@ class Sizes:
     """Of a latency."""
     faults: int = 5
     """Of each kind of failover."""
-    repeats: int = 3
+    repeats: int = LEAST_RUNS
     """Of a figure, where one lab serves for all repetitions."""
     seconds: int = 30
     """Of a phase whose CPU time is measured."""

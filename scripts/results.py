@@ -32,6 +32,7 @@ _MANUAL: Final = (
     "bench/*.md",
     "bench/results.jsonl",
     "bench/planned/results.jsonl",
+    "bench/planned/earlier.jsonl",
     "bench/trouble/results.jsonl",
 )
 _FOLDERS_OF_PARTS: Final = {

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 from itertools import product
 
 from bench.planned.columns import COLUMNS
@@ -9,14 +10,14 @@ from bench.planned.events import EVENTS
 from bench.planned.results import Sample
 from bench.planned.targets import APPLICATIONS, POLICIES, PROTOCOLS, Target
 from bench.tables import table_row
-from bench.trial import Product
+from bench.trial import LEAST_RUNS, Product
 from bench.versions import Version, only_name
 
 
-def to_parts(samples: Sequence[Sample]) -> dict[str, str]:
+def to_parts(samples: Sequence[Sample], earlier: Sequence[Sample] = ()) -> dict[str, str]:
     return {
-        "IPv4": _table(samples, 4),
-        "IPv6": _table(samples, 6),
+        "IPv4": _table(samples, earlier, 4),
+        "IPv6": _table(samples, earlier, 6),
         "circumstances": "\n".join(_circumstances(samples)),
     }
 
@@ -51,20 +52,19 @@ def to_report(sample: Sample) -> str:
     return "\n".join(lines)
 
 
-def _table(samples: Sequence[Sample], family: int) -> str:
-    columns = _measured(samples) or list(COLUMNS)
-    head = ["event", f"IPv{family}", *(COLUMNS[column].label for column in columns)]
+def _table(samples: Sequence[Sample], earlier: Sequence[Sample], family: int) -> str:
+    columns = {COLUMNS[name].label: (samples, name) for name in _measured(samples) or COLUMNS}
+    if earlier:
+        name = only_name(versions_of(earlier, Product.FERROLB), table="the earlier runs")
+        columns[f"the defaults, a build after {name.partition('-')[0]}"] = (earlier, "defaults")
+    head = ["event", f"IPv{family}", *columns]
     lines = [table_row(head), "|---" * len(head) + "|"]
     for event, policy, protocol in product(reversed(EVENTS), POLICIES, PROTOCOLS):
-        lost = {
-            column: lost_requests(
-                samples, column, event, protocol=protocol, policy=policy, family=family
-            )
-            for column in COLUMNS
-        }
+        lost = partial(lost_requests, event=event, protocol=protocol, policy=policy, family=family)
+        theirs = lost(samples, "metallb")
         cells = [
-            _cell(lost[column], lost["metallb"]) if _runs(samples, column, event) else "?"
-            for column in columns
+            _cell(lost(own, name), theirs) if _runs(own, name, event) else "?"
+            for own, name in columns.values()
         ]
         lines.append(table_row([EVENTS[event].label, f"{PROTOCOLS[protocol]}, `{policy}`", *cells]))
     return "\n".join(lines)
@@ -79,10 +79,11 @@ def _runs(samples: Sequence[Sample], column: str, event: str) -> list[Sample]:
 
 
 def _cell(totals: Sequence[int], theirs: Sequence[int]) -> str:
-    """Return the range of the runs, in bold if each lost more than any of MetalLB's."""
+    """Return the range of the runs, in bold if enough of them all lost more than MetalLB's."""
     if not totals:
         return "not supported"
-    return f"**{_span(totals)}**" if theirs and min(totals) > max(theirs) else _span(totals)
+    is_worse = min(len(totals), len(theirs)) >= LEAST_RUNS and min(totals) > max(theirs)
+    return f"**{_span(totals)}**" if is_worse else _span(totals)
 
 
 def _circumstances(samples: Sequence[Sample]) -> Iterator[str]:

@@ -15,10 +15,10 @@ PUBLISHED = Samples.published()
 
 
 def page_of(figure, ours, theirs):
-    """Return both pages for one figure of the case `speakers`."""
+    """Return both pages for one figure of the case `arrival`."""
     samples = [Sample(Product.FERROLB, figure, value) for value in ours]
     samples += [Sample(Product.METALLB, figure, value) for value in theirs]
-    step = Step("speakers", Product.FERROLB, 1)
+    step = Step("arrival", Product.FERROLB, 1)
     done = Done(step=step, date="", commit="", took_s=1, others_cores=0, samples=samples)
     run = Run(PUBLISHED.run.circumstances, {step: done})
     return "".join(to_pages(replace(PUBLISHED, run=run), Path("page.md")).values())

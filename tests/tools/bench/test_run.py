@@ -2,6 +2,7 @@
 
 import re
 import shutil
+from collections import Counter
 from dataclasses import replace
 from functools import partial
 
@@ -63,7 +64,7 @@ def bench(tmp_path, manual, monkeypatch):
 def test_each_row_is_on_one_of_the_two_pages(bench):
     assert bench.run().exit_code == 0
     first, trouble = bench.page.read_text().split("## Ordinary trouble")
-    assert first.count("\n| ") == 1 + len(HEADLINES) == 22
+    assert first.count("\n| ") == 1 + len(HEADLINES) == 23
     assert "a node dies](measurements.md#failover) | 1 ms | 4 ms | 0.25 | FerroLB |" in first
     assert "| `death` |" in trouble
     second = bench.measurements.read_text()
@@ -118,6 +119,34 @@ def test_only_a_whole_run_beside_metallb_replaces_the_page(bench, monkeypatch):
     assert [path.read_text() for path in published] == before
 
 
+def test_a_published_case_replaces_only_its_rows_and_names_its_version(bench, monkeypatch):
+    bench.run()
+    monkeypatch.setattr(saved, "present_version", lambda: versions.Version("9.9.9", "later"))
+    assert bench.run("--case=arrival", "--runs=5", "--publish").exit_code == 0
+    page = bench.page.read_text()
+    assert "#speakers-with-many-services) (9.9.9) | 11 ms (1 to 21) | 4 ms |" in page
+    assert page.count("9.9.9") == 2
+    assert "#failover) | 1 ms | 4 ms |" in page
+    assert "`arrival` was measured later: FerroLB 9.9.9" in bench.measurements.read_text()
+
+
+def test_a_case_that_lacks_a_step_or_is_quick_is_not_published(bench):
+    before = saved.Run.read(saved.PUBLISHED)
+    assert bench.run("--case=bgp", "--publish", broken="bgp MetalLB").exit_code == 1
+    assert bench.run("--case=bgp", "--publish", "--quick").exit_code == 2
+    assert saved.Run.read(saved.PUBLISHED) == before
+
+
+def test_a_case_that_varies_has_three_runs_on_both_sides(bench):
+    bench.run("--case=arrival", "--case=bgp", "--runs=1")
+    assert Counter(bench.measured) == {
+        "arrival FerroLB": 3,
+        "arrival MetalLB": 3,
+        "bgp FerroLB": 1,
+        "bgp MetalLB": 1,
+    }
+
+
 def test_a_named_page_shows_any_run(bench, tmp_path):
     bench.run("--quick", "--case=failover", f"--page={tmp_path / 'page.md'}")
     assert "#failover) | 1 ms | 4 ms |" in (tmp_path / "page.md").read_text()
@@ -126,7 +155,7 @@ def test_a_named_page_shows_any_run(bench, tmp_path):
 
 def test_results_of_other_code_or_sizes_and_damaged_files_are_not_used(bench, monkeypatch):
     bench.run("--runs=1")
-    everything = bench.measured
+    everything = [*dict.fromkeys(bench.measured)]
     bench.run("--quick")
     assert bench.measured == everything
     for path in bench.results.iterdir():

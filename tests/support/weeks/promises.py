@@ -25,8 +25,8 @@ class Moves:
     def __init__(self, world, workload):
         self._world = world
         self._workload = workload
-        self._fit = {draining: self._fit_nodes(draining) for draining in (False, True)}
-        self._changes = dict.fromkeys(self._fit, 0)
+        self._fit = self._fit_nodes()
+        self._changes = [0, 0]
         self._entrances = world.entrances(workload)
         self._moved_at = clock.now()
         self._diverted_at = {}
@@ -35,9 +35,9 @@ class Moves:
         """The moves that have broken a connection, by their times."""
 
     def tick(self):
-        for draining, before in self._fit.items():
-            self._fit[draining] = fit = self._fit_nodes(draining)
-            self._changes[draining] += len(fit ^ before)
+        before, self._fit = self._fit, self._fit_nodes()
+        for index, fit in enumerate(self._fit):
+            self._changes[index] += len(fit ^ before[index])
         entrances = self._world.entrances(self._workload)
         if entrances != self._entrances:
             self._entrances = entrances
@@ -47,23 +47,23 @@ class Moves:
 
     def justify(self, broken):
         """Count the move that has broken a healthy connection; return whether it had a cause."""
-        changes = max(self._changes.values())
+        changes = max(self._changes)
         if broken.is_idle:  # it notices only the sum of the day's moves
             return changes > 0
         self._harmful.add(self._diverted_at.get(broken, self._moved_at))
         return len(self._harmful) <= changes
 
-    def _fit_nodes(self, with_draining):
-        """Return those that serve, have a speaker, and are not in maintenance unless all are."""
+    def _fit_nodes(self):
+        """Return those that serve, have a speaker, and are not in maintenance unless all are.
+
+        The second set lacks the nodes whose Pods all terminate.
+        """
         world = self._world
-        if _lacks_router(world, self._workload):
-            return set()
-        able = {
-            node
-            for node in world.serving(self._workload)
-            if node in world.cluster.tasks and (with_draining or self._has_ready_pod(node))
-        }
-        return {node for node in able if not self._is_in_maintenance(node)} or able
+        serving = () if _lacks_router(world, self._workload) else world.serving(self._workload)
+        able = {node for node in serving if node in world.cluster.tasks}
+        marked = set(filter(self._is_in_maintenance, able))
+        ready = set(filter(self._has_ready_pod, able))
+        return (able - marked or able, ready - marked or ready)
 
     def _has_ready_pod(self, node):
         pods = self._world.kubernetes.backends(self._workload, node)
@@ -88,7 +88,7 @@ class Stalls:
         """Return the connections that have waited too long. Call it at each tick."""
         now = clock.now()
         stalled = self._world.connections.stalled(self._workload)
-        waiting = filter(self._is_left_to_speakers, stalled) if self._could_announce() else ()
+        waiting = [one for one in stalled if self._could_announce() and self._could_help(one)]
         self._since = {one: self._since.get(one, now) for one in waiting}
         return [one for one, since in self._since.items() if now > since + STALL_S]
 
@@ -104,7 +104,7 @@ class Stalls:
         homes = workload.listed - silent
         return bool(homes and (informed & homes if workload.is_local else informed))
 
-    def _is_left_to_speakers(self, connection):
+    def _could_help(self, connection):
         """Return False if its node gets the packets, and sends them to a Pod that is cut off."""
         machines = self._world.machines
         has_pod = connection.pod.stops == connection.pod_stops

@@ -7,12 +7,12 @@ everything else. A change here changes the story of every seed.
 from dataclasses import replace
 from itertools import product
 from random import Random
+from typing import NamedTuple
 
 from tests.support.weeks.layout import POOLS, SETTINGS
 from tests.support.weeks.story import ALL, APP_KINDS, App, Kind, Policy, Step, Story, Way
 
 from ferrolb.decisions.election import PROTOCOL
-from ferrolb.decisions.forwarding.survey import MAX_SURVEYED
 
 NODES = ("n1", "n2", "n3")
 
@@ -20,20 +20,29 @@ LENGTHS_S = {"short": (1, 2, 4), "long": (15, 30)}
 OFFSETS_S = (0.5, 3, 6, 10)
 """From the start of the work until the accident."""
 
-WORK = {
-    Kind.MAINTENANCE: None,
-    Kind.PATCH: 6,
-    Kind.REBOOT: 6,
-    Kind.LATE_TUNNEL: 12,
-    Kind.UPDATE: 2,
-    Kind.UPGRADE: 2,
-    Kind.ROLLOUT: 0,
-    Kind.SCALE: None,
-    Kind.PORT: 30,
-    Kind.SELECTOR: 30,
-}
-"""With its length. None outlasts the accident by `AFTERMATH_S`."""
 AFTERMATH_S = 10
+
+
+class Work(NamedTuple):
+    kind: Kind
+    seconds: float | None
+    """None outlasts the accident by `AFTERMATH_S`."""
+    has_many_services: bool = False
+    """Whether there are more than the probers of a node on probation begin with."""
+
+
+WORK = (
+    Work(Kind.MAINTENANCE, None),
+    Work(Kind.PATCH, 6),
+    Work(Kind.REBOOT, 6),
+    Work(Kind.REBOOT, 6, has_many_services=True),
+    Work(Kind.UPDATE, 2),
+    Work(Kind.UPGRADE, 2),
+    Work(Kind.ROLLOUT, 0),
+    Work(Kind.SCALE, None),
+    Work(Kind.PORT, 30),
+    Work(Kind.SELECTOR, 30),
+)
 
 ACCIDENTS = (
     *product((Kind.API, Kind.CUT, Kind.CABLE, Kind.OFF), ("same", "other", "host")),
@@ -42,11 +51,16 @@ ACCIDENTS = (
 )
 """With what it strikes: the node of the work, another one, two at once, or the whole cluster."""
 
-PAIRS = list(product(WORK, ACCIDENTS, LENGTHS_S))
+_REBOOTS = [work for work in WORK if work.kind in (Kind.PATCH, Kind.REBOOT)]
+
+PAIRS = [
+    *product(WORK, ACCIDENTS, LENGTHS_S),
+    *product(_REBOOTS, [(Kind.LATE_TUNNEL, "same")], LENGTHS_S),  # only a boot can have it
+]
 Random(0).shuffle(PAIRS)
 
-_COPIES = MAX_SURVEYED // 2 + 4
-"""Two apps with so many Services have more than the probers of a node on probation look at."""
+_COPIES = 20
+"""Of each of two apps. A prober begins with 32 Services."""
 
 
 def story_at(seed):
@@ -57,10 +71,10 @@ def story_at(seed):
     host = "+".join(sorted(random.sample(NODES, 2)))
     target = {"same": same, "other": other, "host": host, ALL: ALL}[whom]
     trouble = Step(random.choice(OFFSETS_S), accident, target, random.choice(LENGTHS_S[length]))
-    seconds = trouble.at + trouble.seconds + AFTERMATH_S if WORK[work] is None else WORK[work]
+    seconds = trouble.at + trouble.seconds + AFTERMATH_S if work.seconds is None else work.seconds
     apps = _apps(random, work, same)
-    day = (*(Step(0, work, one, seconds) for one in _targets(work, same, apps)), trouble)
-    is_upgrade = work is Kind.UPGRADE
+    day = (*(Step(0, work.kind, one, seconds) for one in _targets(work.kind, same, apps)), trouble)
+    is_upgrade = work.kind is Kind.UPGRADE
     return Story(
         random.choice(list(SETTINGS)),
         NODES,
@@ -72,10 +86,10 @@ def story_at(seed):
     )
 
 
-def _targets(work, node, apps):
-    if work in APP_KINDS:
+def _targets(kind, node, apps):
+    if kind in APP_KINDS:
         return [app.name for app in apps]
-    return [ALL if work is Kind.UPGRADE else node]
+    return [ALL if kind is Kind.UPGRADE else node]
 
 
 def _displacement(apps):
@@ -84,10 +98,10 @@ def _displacement(apps):
 
 
 def _apps(random, work, node):
-    if work is Kind.LATE_TUNNEL:
+    if work.has_many_services:
         return tuple(_many_services(random, node))
     first, *others = _all_kinds(random)
-    return (replace(first, homes=NODES) if work is Kind.UPGRADE else first, *others)
+    return (replace(first, homes=NODES) if work.kind is Kind.UPGRADE else first, *others)
 
 
 def _all_kinds(random):

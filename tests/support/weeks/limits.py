@@ -118,6 +118,20 @@ def no_grace_for_a_node_that_shuts_down(breach, world):
     )
 
 
+@LIMITS.stated("protocols/failover.md", "**The node dies**, becomes ineligible, or loses its")
+def no_grace_after_a_node_has_seemed_dead(breach, world):
+    """Nobody stands in again if it returns without its speaker."""
+    serving = world.serving(breach.workload)
+    if breach.fault is not Fault.NEW_CLIENT or any(world.machines[n].is_working for n in serving):
+        return False
+    owner = world.clients_of(breach.workload).owner
+    return any(
+        absence.overlaps(silence) and silence.ended - silence.began > world.settings.failover_s
+        for absence in world.machines[owner].spans(Trouble.NO_SPEAKER, since=clock.now())
+        for silence in _today(world, owner, *SILENT)
+    )
+
+
 @LIMITS.stated(
     "protocols/failover.md", "No speaker has the API server, and the owner loses its Pod"
 )

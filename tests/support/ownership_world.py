@@ -77,6 +77,9 @@ class Api:
 class World(Fabric):
     """The cluster: its speakers, their gossip and the API."""
 
+    unattended = ()
+    """The nodes whose kernel answers for an address, although their program does not run."""
+
     def __init__(self, setup):
         super().__init__(setup)
         first = ip_address("10.20.128.1") + setup.seed % 100 * 16
@@ -89,6 +92,8 @@ class World(Fabric):
         """Each rule by which some speaker has decided a Service."""
         self.actions = None
         """A list here collects what the machines ask for."""
+        self.disturbances, self.has_clients = 0, False
+        """How many faults and edits there have been, and whether new clients keep asking."""
         self.routed_pools = frozenset()
         self.status_notes = defaultdict(dict)
         """By Service and address, what the annotations of its ServiceL2Status say."""
@@ -139,6 +144,17 @@ class World(Fabric):
     @property
     def processes(self):
         return [node.process for node in self.nodes.values() if node.process]
+
+    def able(self, ip):
+        """Return the nodes that could serve an address: they deliver, and their speaker knows."""
+        return [
+            each.node
+            for each in self.processes
+            if each.should_work
+            and all(self.delivers(each.node.name, other) for other in self.api.groups[ip])
+            and ip in each.api.groups
+            and (each.node.name in each.api.endpoints.nodes or not self.setup.is_local)
+        ]
 
     def announcers(self, ip):
         return [each.node.name for each in self.processes if ip in each.announcer.addresses]
@@ -245,16 +261,16 @@ class World(Fabric):
     def connects(self, node, other):
         """Return whether memberlist's probes succeed: by UDP, by TCP, or through a third node."""
         return (
-            self._talks(node, other, "udp")
-            or self._talks(node, other, "tcp")
+            self.talks(node, other, "udp")
+            or self.talks(node, other, "tcp")
             or any(
-                self._talks(node, third, "udp") and self._talks(third, other, "udp")
+                self.talks(node, third, "udp") and self.talks(third, other, "udp")
                 for third in self.nodes.values()
                 if third.process and not third.paused
             )
         )
 
-    def _talks(self, node, other, protocol):
+    def talks(self, node, other, protocol):
         is_up = (
             node.is_in_cluster and other.is_in_cluster and not (node.no_gossip or other.no_gossip)
         )

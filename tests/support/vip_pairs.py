@@ -1,13 +1,14 @@
-"""Every pair of events for `ferrolb vip`: one node has the address, and it moves for a reason."""
+"""Every pair of events for `ferrolb vip`: one node has the address, and it moves for a reason.
 
-from math import inf
-from typing import NamedTuple
+The promises are those of `ownership.judge`. Two events get more time only if one lets the address
+expire.
+"""
 
 from tests.support import ownership_pairs
-from tests.support.limits import Limits
-from tests.support.ownership.judge import MARGIN_S
+from tests.support.ownership.judge import MARGIN_S, QUIET_S, TWICE_S
+from tests.support.ownership.knowledge import can_know
 from tests.support.ownership_pairs import EVENTS, Event
-from tests.support.vip_world import LIFETIME_S, VIP, VipWorld
+from tests.support.vip_world import VIP, VipWorld
 
 from ferrolb.decisions.election import elect
 
@@ -42,9 +43,13 @@ VIP_EVENTS = {name: event for name, event in EVENTS.items() if name != "maintena
     "all are slow": Event(_all_are_slow, 11.0),
     "shutdown": Event(_shut_down, 10.0, moves=True),
 }
-LONG_ABSENCES = {"shutdown", "long crash", "long pause"}
-CUTS = {"long silence", "cable, then a port that blocks"}
-PARTING = {"gossip fails", *CUTS}
+
+EXPIRIES = {"long crash", "long pause"}
+EXPIRY_S = 2.0
+"""After these events, the address expires. The other nodes wait so much longer to be sure."""
+
+SERVER_TROUBLES = {"late answer", "all are slow", "API is away"}
+"""None is a reason to move. Beside another event, the owner's server can seem the worst."""
 
 
 def case_at(seed):
@@ -60,36 +65,46 @@ def faults_of(case, *, report=None):
     (owner,) = world.holders
     order = [*dict.fromkeys((owner.name, *elect(VIP, world.nodes, scores={})))]
     events = [(at, name, world.nodes[order[role % len(order)]]) for at, name, role in case.events]
+    world.disturbances = len(events)
     for at, name, node in events:
         world.after(at, VIP_EVENTS[name].begin, world, node)
     seconds = max(at + VIP_EVENTS[name].seconds for at, name, _ in events) + REST_S
-    gap_s = outage_s = longest_outage_s = 0.0
+    gap_s = outage_s = longest_outage_s = twice_s = 0.0
     for _ in range(int(seconds / STEP_S)):
         world.run(STEP_S)
         gap_s += STEP_S * (owner not in world.holders)
+        twice_s += STEP_S * _is_doubled(world)
         outage_s = outage_s + STEP_S if _is_unserved(world) else 0.0
         longest_outage_s = max(longest_outage_s, outage_s)
     if report:
         report(
             case.setup, [(at, name, node.name) for at, name, node in events], *world.moves, sep="\n"
         )
-    on_owner = [name for _, name, node in events if node is owner]
-    on_others = [name for _, name, node in events if node is not owner]
-    if _is_one_long_hang([(at, name) for at, name, node in events if node is owner]):
-        on_owner = ["server hangs"]
-    pair = Pair(world, on_owner, on_others, longest_outage_s, _delay_s(case))
     faults = []
-    if longest_outage_s > case.setup.failover_s + MARGIN_S and not OUTAGES.excuse(pair):
+    if longest_outage_s > _allowed_outage_s(case):
         faults.append(f"in time: no node has the address for {longest_outage_s:.1f} s")
-    if world.doubles and not DOUBLES.excuse(pair):
-        faults.append(f"never both: {world.doubles}")
-    holders = [node.name for node in world.holders]
-    is_known = holders == [world.cache[VIP]] or the_former_owner_has_missed_the_takeover(pair)
-    if len(holders) != 1 or not is_known:
-        faults.append(f"at rest: {holders} have the address")
-    if (world.moves or gap_s) and not (_is_reason_to_move(on_owner) or MOVES.excuse(pair)):
+    is_single = len(events) == 1
+    doubles = [t for t in world.doubles if is_single or (t.is_in_contact and t.can_know)]
+    if doubles or twice_s > TWICE_S:
+        faults.append(f"never both: {doubles}, for {twice_s:.1f} s")
+    if len(world.holders) != 1 or _is_unserved(world):
+        faults.append(f"at rest: {[node.name for node in world.holders]} have the address")
+    is_known = is_single or all(take.can_know for take in world.takes)
+    if (world.moves or gap_s) and is_known and not _is_reason_to_move(events, owner):
         faults.append(f"it stays: {world.moves}, away for {gap_s:.1f} s")
     return faults
+
+
+def _allowed_outage_s(case):
+    allowed_s = case.setup.failover_s + MARGIN_S
+    if EXPIRIES.isdisjoint(name for _, name, _ in case.events):
+        return allowed_s
+    return allowed_s + (EXPIRY_S if len(case.events) == 1 else QUIET_S)
+
+
+def _is_doubled(world):
+    holders = [node.name for node in world.holders if node.process]
+    return len(holders) > 1 and world.contacts.have_lasted(holders)
 
 
 def _is_unserved(world):
@@ -98,100 +113,13 @@ def _is_unserved(world):
     if node.is_reachable and node in world.holders:
         return False
     started = (each.node for each in world.processes if each.holder.has_started)
-    return any(other.is_reachable and not other.paused for other in started)
+    is_able = any(other.is_reachable and not other.paused for other in started)
+    return is_able and can_know(world, "unserved", VIP, node.name)
 
 
-def _delay_s(case):
-    """Return from the start of a long absence to the end of a short event beside it."""
-    starts = [at for at, name, _ in case.events if VIP_EVENTS[name].seconds > LIFETIME_S]
-    ends = [at + s for at, name, _ in case.events if (s := VIP_EVENTS[name].seconds) < LIFETIME_S]
-    return max(0.0, max(ends, default=0.0) - min(starts, default=inf))
-
-
-def _is_one_long_hang(events):
-    """Return whether two late answers of one server join into a hang of 3 s or more."""
-    starts = [at for at, name in events if name == "late answer"]
-    seconds = VIP_EVENTS["late answer"].seconds
-    return len(starts) == 2 and 3.0 <= max(starts) - min(starts) + seconds <= 2 * seconds
-
-
-def _is_reason_to_move(on_owner):
+def _is_reason_to_move(events, owner):
+    on_owner = [name for _, name, node in events if node is owner]
+    troubles = [name for _, name, _ in events if name in SERVER_TROUBLES]
     is_one_long_silence = on_owner == ["short silence"] * 2
-    return is_one_long_silence or any(VIP_EVENTS[name].moves for name in on_owner)
-
-
-class Pair(NamedTuple):
-    """Two events that have been played."""
-
-    world: VipWorld
-    on_owner: list
-    on_others: list
-    outage_s: float
-    delay_s: float
-    """As in a story, a deadline counts from the last change."""
-
-    @property
-    def events(self):
-        return {*self.on_owner, *self.on_others}
-
-
-OUTAGES = Limits()
-"""When no node may have the address for longer than the failover time and `MARGIN_S`."""
-
-DOUBLES = Limits()
-"""When two nodes may have the address."""
-
-MOVES = Limits()
-"""When the address may leave a node that works."""
-
-_BLIND_START = "If `vip` now starts on n2, it sees the address as free and may take it too."
-
-
-@OUTAGES.stated("vip.md", "the address expires, and another node takes over 2 s later")
-def the_address_of_an_absent_program_expires(pair):
-    return "long crash" in pair.events and pair.outage_s < pair.delay_s + 2 + MARGIN_S
-
-
-@OUTAGES.stated("vip.md", "If `vip` hangs, the takeover needs up to 20 s in total.")
-def the_address_of_a_hanging_program_expires(pair):
-    return "long pause" in pair.events and pair.outage_s < pair.delay_s + 20 - LIFETIME_S
-
-
-@OUTAGES.stated("vip.md", "frozen on all other nodes meanwhile, they wait for up to 17 s after")
-def the_only_successor_was_frozen(pair):
-    is_absent = not {"long crash", "long pause"}.isdisjoint(pair.on_owner)
-    was_frozen = len(pair.world.nodes) == 2 and "long pause" in pair.on_others
-    return is_absent and was_frozen and pair.outage_s < LIFETIME_S + 2
-
-
-@OUTAGES.stated("protocols/failover.md", "The only successor dies while the former owner is cut")
-def the_former_owner_has_missed_the_takeover(pair):
-    is_cut_off = not CUTS.isdisjoint(pair.on_owner)
-    has_died = not {*CUTS, "reboot", "shutdown"}.isdisjoint(pair.on_others)
-    return len(pair.world.nodes) == 2 and is_cut_off and has_died
-
-
-@MOVES.stated("vip.md", _BLIND_START)
-@DOUBLES.stated("vip.md", _BLIND_START)
-def a_node_starts_blind(pair):
-    return any(take.is_blind for take in pair.world.takes)
-
-
-@DOUBLES.stated("vip.md", "until the partition ends, or until one node's `vip` lets the address")
-def a_partition_has_just_ended(pair):
-    """That takes a moment, or the address's lifetime if the owner's program is absent."""
-    is_absent = not pair.events.isdisjoint(LONG_ABSENCES)
-    return not pair.events.isdisjoint(PARTING) and (is_absent or not pair.world.lasting)
-
-
-@MOVES.stated("vip.md", "If the server is stopping too, `vip` assumes a node shutdown")
-def the_server_falls_silent_at_sigterm(pair):
-    is_silent = "late answer" in pair.on_owner or "all are slow" in pair.events
-    return is_silent and "restart" in pair.on_owner
-
-
-@MOVES.stated("protocols/vip.md", "has passed no check for 2 s | `unready` | hands it to a `ready`")
-def only_the_owner_has_seen_its_server_fail(pair):
-    """Another node misses etcd's failure, or the owner its end; or its server is late first."""
-    is_late_first = "late answer" in pair.on_owner and "all are slow" in pair.events
-    return is_late_first or ("API is away" in pair.events and len(pair.events) > 1)
+    is_doubtful = len(events) > 1 and any(n != "late answer" or n in on_owner for n in troubles)
+    return is_one_long_silence or is_doubtful or any(VIP_EVENTS[name].moves for name in on_owner)

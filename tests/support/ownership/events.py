@@ -41,6 +41,11 @@ def is_fault(step):
     return step.kind not in {"service", "annotate", "release", "clients", "arping"}
 
 
+def is_disturbance(step):
+    """Return whether a step counts as one of a story's faults: an edit does once speakers run."""
+    return is_fault(step) or step.at >= 0
+
+
 def begin(world, step, seconds):
     """Carry out a step, and undo it after so many seconds."""
     match step.kind:

@@ -8,9 +8,11 @@ from tests.support.ownership import process
 from tests.support.ownership.stored import read
 
 from ferrolb.decisions.failover import Ownership, as_successor, rules, turns
+from ferrolb.decisions.failover.batches import Batches
 from ferrolb.decisions.failover.dependencies import EchoTarget
 from ferrolb.decisions.failover.groups import Groups
 from ferrolb.decisions.failover.inbox import Inbox
+from ferrolb.decisions.failover.rivals import RivalSearch
 from ferrolb.decisions.failover.states import Owning
 from ferrolb.decisions.failover.watch import EchoMonitor
 from ferrolb.protocols.arp_ndp import Announcer
@@ -68,6 +70,11 @@ def _without_records(real, machine, *, now):
     return real(machine, now=now)
 
 
+def _without_skips(real, *args):
+    with _argument(Groups, "write", "skips", lambda _: 0):
+        return [*real(*args)]
+
+
 class _LateAnnouncer(Announcer):
     """Goes on answering for 3 s after an address is withdrawn."""
 
@@ -116,6 +123,8 @@ FAULTS = {
     ),
     "a consent is not retracted": _ignoring(Channel, "retract", Consent),
     "a speaker never starts": _around(Ownership, "take_actions", _without_records),
+    "a batch forgets its turns": _around(Batches, "_pass_turns_on", lambda *_: None),
+    "a batch forgets its skipped terms": _around(Batches, "_take_along", _without_skips),
 }
 
 
@@ -129,6 +138,9 @@ REMOVALS = {
     "a split group follows at once": _around(Groups, "_splits_group", lambda *_: False),
     "no detours": _around(Detours, "try_next", lambda *_: []),
     "no turns": patch.object(turns, "TURN_S", 1e6),
+    "no probes for rivals": _around(RivalSearch, "reset_backoff", lambda *_, **__: None),
+    "no new owner is sought": _around(as_successor, "seek_new_owner", lambda *_: False),
+    "no stand-in probes a new address": _around(rules, "_check_withheld", lambda *_: None),
 }
 """Mechanisms that few stories need. One whose removal no story notices should go."""
 

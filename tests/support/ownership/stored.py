@@ -24,7 +24,7 @@ from tests.support.ownership.story import Story, parse_story
 
 FOLDER = Path(__file__).parents[2] / "simulation" / "stories"
 
-SEEDS = range(200)
+SEEDS = range(300)
 """The seeds of `generated.txt`."""
 
 

@@ -58,15 +58,47 @@ def stand_in_for(
 
 
 def locate(ctx: Context, ev: Evaluation, owner: NodeName, interfaces: list[NodeInterface]) -> bool:
-    """Probe for an owner's unpublished MAC address; return whether the probe is pending."""
+    """Probe for an owner's unpublished MAC address; return whether the probe is pending.
+
+    One address is tried before the others, because each reply counts against the owner's budget.
+    """
     if owner in ctx.claims or owner in ctx.replica.facts:
         return False
-    targets = [ProbeTarget(interface.name, ev.announcement.ip) for interface in interfaces]
+    own = ev.announcement.ip
+    for ip in dict.fromkeys((ctx.located_by.setdefault(owner, own), own)):
+        targets = [ProbeTarget(interface.name, ip) for interface in interfaces]
+        ev.dependencies += targets
+        for target in targets:
+            if mac := ctx.prober[target].answer:
+                ctx.claims[owner] = PeerAnnouncement(owner, target.interface, mac, ev.now)
+                return False
+        if any(ctx.prober[target].is_pending for target in targets):
+            return True
+    return False
+
+
+def seek_new_owner(
+    ctx: Context, ev: Evaluation, verdict: Assessment, interfaces: list[NodeInterface]
+) -> bool:
+    """Probe whether another missing speaker has the address by now; return whether to wait.
+
+    Its records do not arrive, and a switch may have hidden its announcements. If it replies, it
+    gets a veto.
+    """
+    missing = ctx.rivals.missing
+    if verdict.is_member or verdict.node not in missing or len(missing) == 1:
+        return False
+    announcement = ev.announcement
+    asked = {verdict.node, announcement.contradiction and announcement.contradiction.node}
+    targets = [ProbeTarget(each.name, announcement.ip, is_asked_once=True) for each in interfaces]
     ev.dependencies += targets
     for target in targets:
-        if mac := ctx.prober[target].answer:
-            ctx.claims[owner] = PeerAnnouncement(owner, target.interface, mac, ev.now)
-            return False
+        mac = ctx.prober[target].answer
+        node = ctx.cluster.node_at(mac) if mac else None
+        if mac and node and node in missing and node not in asked:
+            announcement.contradiction = PeerAnnouncement(node, target.interface, mac, ev.now)
+            ctx.pending.decide_again((announcement.key,))
+            return True
     return any(ctx.prober[target].is_pending for target in targets)
 
 

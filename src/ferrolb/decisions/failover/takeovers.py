@@ -176,9 +176,9 @@ class Takeovers:
             self._checks[owner] = _Checks(ev.now, knows_others=self._evidence.has_lost_all(owner))
         ev.dependencies.append(Takeover(owner))
         vetoes = [replace(veto, since=None) for veto in vetoes]
-        if self._has_veto_ended(self._checks[owner], vetoes):
+        if ended := self._ended_vetoes(self._checks[owner], vetoes):
             # This node's own link may have failed, so it needs a new witness.
-            strangers = frozenset(veto for veto in vetoes if veto.stranger_version)
+            strangers = frozenset(veto for veto in ended if veto.stranger_version)
             self._checks[owner] = _Checks(ev.now, silent=strangers)
         checks = self._checks[owner]
         if checks.witnessed_at is None:
@@ -207,21 +207,27 @@ class Takeovers:
         checks = self._checks[owner]
         return checks.witnessed_at is None and checks.knows_others and not checks.may_be_answered
 
-    def _has_veto_ended(self, checks: _Checks, vetoes: Iterable[ProbeTarget]) -> bool:
-        """Return whether a speaker has answered since the witness did, and none does any more."""
+    def _ended_vetoes(self, checks: _Checks, vetoes: Iterable[ProbeTarget]) -> list[ProbeTarget]:
+        """Return the speakers that have answered since the witness did, if none does any more."""
         if checks.witnessed_at is None:
-            return False
-        results = [self._prober[replace(veto, since=checks.witnessed_at)] for veto in vetoes]
-        was_vetoed = any(result.answered_at is not None for result in results)
-        return was_vetoed and all(result.answer is None for result in results)
+            return []
+        results = {veto: self._prober[replace(veto, since=checks.witnessed_at)] for veto in vetoes}
+        if any(result.answer for result in results.values()):
+            return []
+        return [veto for veto, result in results.items() if result.answered_at is not None]
 
     def _objection(
         self, ev: Evaluation, vetoes: Iterable[ProbeTarget], *, since: float
     ) -> Finding | None:
-        """Request the probes for a veto; return why to wait, or None if all have timed out."""
+        """Request the probes for a veto; return why to wait, or None if all have timed out.
+
+        During a veto, the probes of silent speakers end. Their result would grow stale, and count
+        for other addresses that those speakers do have.
+        """
         targets = [replace(veto, since=since) for veto in vetoes]
-        ev.dependencies += targets
-        if any(self._prober[target].answer for target in targets):
+        answered = [target for target in targets if self._prober[target].answer]
+        ev.dependencies += answered or targets
+        if answered:
             return Finding.VETOED
         if any(self._prober[target].is_pending for target in targets):
             return Finding.CHECKING

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ferrolb.protocols.arp_ndp.announcer import CLAIM_INTERVAL_S, Announcer
 from ferrolb.protocols.arp_ndp.arp import ArpPacket, decode_arp, encode_arp, gratuitous_arp
-from ferrolb.protocols.arp_ndp.budget import ArpBudget
+from ferrolb.protocols.arp_ndp.budget import REFUSALS, RETRY_S, ArpBudget
 from ferrolb.protocols.arp_ndp.conflicts import (
     ANSWER_S,
     ASK_S,
@@ -43,6 +43,8 @@ __all__ = [
     "CONFIRM_S",
     "GONE_S",
     "MAX_CLAIMANTS",
+    "REFUSALS",
+    "RETRY_S",
     "ROUNDS",
     "ROUNDS_PER_TICK",
     "ROUND_INTERVAL_S",

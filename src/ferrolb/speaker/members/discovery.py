@@ -101,16 +101,21 @@ class Discovery:
             self._client, namespace=self._options.namespace, label_selector=self._gossip.labels
         )
 
-    async def find(self) -> None:
-        """Keep listing the other speakers' Pods and joining their gossip, until cancelled."""
+    async def find(self, listed: Callable[[frozenset[NodeName]], None]) -> None:
+        """Keep listing the other speakers' Pods and joining their gossip, until cancelled.
+
+        After each list, `listed` is called with the nodes that have a speaker's Pod.
+        """
         async with asyncio.TaskGroup() as group:
             await self._list_until_answered()
+            listed(frozenset(self.nodes.values()))
             await self._driver.listening.wait()
             group.create_task(self._rejoin.run(), name="rejoin")
             await self._wait_for_others()
             while True:
                 await asyncio.sleep(PEERS_REFRESH_S)
-                await self._list_peers()
+                if await self._list_peers():
+                    listed(frozenset(self.nodes.values()))
 
     def on_node(self, change: Change[NodeObject], used: SocketAddress | None) -> None:
         """Note a change of a Node's addresses; `used` is its speaker's last gossip address."""

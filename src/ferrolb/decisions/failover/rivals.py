@@ -1,0 +1,157 @@
+"""Probes for this node's own addresses while a speaker is missing from the gossip.
+
+Records prevent double answers only between speakers that reach each other. A missing speaker may
+still run, and answer for the same address. If its node replies to a probe, it is a *rival*, and
+`rules` settles the dispute.
+
+A probe changes no cache of a client or switch. So it does no harm if this node is the one at fault.
+"""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.failover.actions import Probe
+from ferrolb.decisions.failover.states import Owning
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Set
+
+    from ferrolb.decisions.failover.announcement import Announcement
+    from ferrolb.decisions.failover.groups import Groups
+    from ferrolb.decisions.failover.states import PeerAnnouncement
+    from ferrolb.model import IPAddress, MacAddress, NodeName
+
+PAUSE_S: Final = 2.0
+"""The ordinary time between two probes of one speaker."""
+
+PAUSE_PER_OWNER_S: Final = 0.5
+"""Owners that reach each other send at most two probes a second together."""
+
+BACKOFF: Final = 0.1
+"""The pause is at least this share of the time for which the search has found nothing."""
+
+HURRIED_S: Final = 0.5
+"""The pause while a rival that has one of this node's addresses is asked for the others.
+
+Each address costs both nodes two frames. That is far below the limit of ARP inspection, and within
+the replies to probes that the rival's ARP budget allows.
+"""
+
+NOTICE_S: Final = 5.0
+"""The gossip may suspect a speaker so long after its addresses were taken over."""
+
+
+class RivalSearch:
+    """Knows which speakers are missing, and probes for them. `now` is monotonic seconds."""
+
+    def __init__(
+        self,
+        node: NodeName,
+        groups: Groups,
+        *,
+        ask_all: Callable[[IPAddress, float], None],
+        ask_one: Callable[[Probe, float], None],
+    ) -> None:
+        """Create an idle search, which broadcasts by `ask_all` and sends unicast by `ask_one`."""
+        self._node = node
+        self._groups = groups
+        self._ask_all = ask_all
+        self._ask_one = ask_one
+        self._present: Set[NodeName] = frozenset()
+        self._lost_at: dict[NodeName, float] = {}  # of the missing speakers; -inf if never met
+        self._since = -inf
+        self._due = inf
+        self._round: list[IPAddress] = []
+        self._rival: PeerAnnouncement | None = None  # the only node that this round asks
+        self._unanswered: tuple[IPAddress, MacAddress] | None = None
+
+    @property
+    def missing(self) -> Set[NodeName]:
+        """The nodes that should have a speaker, which is not in the gossip or is suspected."""
+        return self._lost_at.keys()
+
+    def has_missed_move(self, rival: NodeName, announcement: Announcement) -> bool:
+        """Return whether this node took an address from a rival that has been missing since."""
+        lost_at = self._lost_at.get(rival, -inf)
+        return announcement.moved_from == rival and announcement.moved_at > lost_at - NOTICE_S
+
+    def on_members(self, present: Set[NodeName], *, left: Set[NodeName], now: float) -> None:
+        """Set the speakers that are in the gossip, and are not suspected.
+
+        Those that have `left` on purpose are not missing. If a new one follows, it will search.
+        """
+        lost_at = self._lost_at | dict.fromkeys(self._present - present, now)
+        self._present = present
+        self._set_missing({name: at for name, at in lost_at.items() if name not in left}, now)
+
+    def on_listed(self, nodes: Set[NodeName], *, now: float) -> None:
+        """Set the nodes that have a speaker's Pod. No speaker is missing on any other."""
+        self._set_missing({name: self._lost_at.get(name, -inf) for name in nodes}, now)
+
+    def reset_backoff(self, *, now: float) -> None:
+        """Probe at the ordinary pace again, because a rival has become more likely."""
+        self._since = now
+        if self._lost_at:
+            self._due = min(self._due, now + PAUSE_S)
+
+    def ask_for_all(self, rival: PeerAnnouncement, *, now: float) -> None:
+        """Ask a rival for each address of this node, because it has probably taken more than one.
+
+        It is asked by unicast: a switch that answers broadcasts names only the last announcer.
+        """
+        if self._rival is None and rival.node in self._lost_at:
+            self._rival = rival
+            self._round = self._owned_addresses()
+            self._due = min(self._due, now + HURRIED_S)
+
+    def take_reply(self, ip: IPAddress, mac: MacAddress) -> bool:
+        """Return whether a gratuitous frame is just the reply to the last unicast probe."""
+        is_reply = self._unanswered == (ip, mac)
+        if is_reply:
+            self._unanswered = None
+        return is_reply
+
+    def next_deadline(self) -> float:
+        """Return when the next probe is due."""
+        return self._due
+
+    def on_deadline(self, *, owners: Set[NodeName], now: float) -> None:
+        """Queue the probe that is due, if any. `owners` are the nodes that own an address."""
+        if now < self._due:
+            return
+        self._unanswered = None
+        if not self._round:
+            self._rival = None
+            self._round = self._owned_addresses()
+        if self._rival is not None:
+            ip = self._round.pop()
+            self._unanswered = (ip, self._rival.mac)
+            self._ask_one(Probe(self._rival.interface, ip, self._rival.mac), now)
+            self._due = now + HURRIED_S
+            return
+        if self._round:
+            self._ask_all(self._round.pop(), now)
+        shared_s = PAUSE_PER_OWNER_S * len(self._present & owners)
+        self._due = now + max(PAUSE_S, shared_s, BACKOFF * (now - self._since))
+
+    def _owned_addresses(self) -> list[IPAddress]:
+        """Return the addresses that this node answers for by a record, the latest arrival last."""
+        announcements = sorted(self._groups.announcements.values(), key=lambda each: each.moved_at)
+        owned = (each for each in announcements if isinstance(each.state, Owning))
+        return list(dict.fromkeys(ip for each in owned for ip in each.addresses))
+
+    def _set_missing(self, candidates: dict[NodeName, float], now: float) -> None:
+        known = self._lost_at
+        self._lost_at = {
+            name: at
+            for name, at in candidates.items()
+            if name != self._node and name not in self._present
+        }
+        if not self._lost_at:
+            self._due = inf
+            self._unanswered = None
+        elif self._lost_at.keys() - known.keys():
+            self._round = []
+            self.reset_backoff(now=now)

@@ -309,6 +309,23 @@ def new_carrier_behind_an_absent_one(breach, world):
 
 @LIMITS.stated(
     "connections.md",
+    "Connections whose packets visit a node that has rebooted, if its service proxy starts before "
+    "its speaker.",
+)
+def rebooted_node_without_rules(breach, world):
+    if not _should_be_kept(breach, world):
+        return False
+    way = world.connections.way_of(breach.connection)
+    return any(
+        _today(world, node, Trouble.OFF)
+        and not world.machines[node].is_working
+        and "connections" not in world.machines[node].host.rules
+        for node in way[-1:]
+    )
+
+
+@LIMITS.stated(
+    "connections.md",
     "They stop sooner, after 10 to 14 s, if n2 is unreachable both by ping and on port 7946.",
 )
 def long_silence_of_a_carrier(breach, world):

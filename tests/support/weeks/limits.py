@@ -74,6 +74,16 @@ def _has_stopped_drained(world, node):
     return is_marked and not may_be_blind
 
 
+def _signs_of_a_shutdown(world, node):
+    """Return the present absence of a node's speaker with each trouble that has ended its grace."""
+    return [
+        (absence, sign)
+        for absence in world.machines[node].spans(Trouble.NO_SPEAKER, since=clock.now())
+        for sign in _today(world, node, Trouble.CORDONED, Trouble.NO_KUBELET, Trouble.BOOTING)
+        if absence.overlaps(sign)
+    ]
+
+
 # New requests
 
 
@@ -110,11 +120,21 @@ def no_grace_for_a_node_that_shuts_down(breach, world):
     serving = world.serving(breach.workload)
     if breach.fault is not Fault.NEW_CLIENT or any(world.machines[n].is_working for n in serving):
         return False
+    return bool(_signs_of_a_shutdown(world, world.clients_of(breach.workload).owner))
+
+
+@LIMITS.stated(
+    "protocols/failover.md", "The next node has just died when the owner's restart grace ends early"
+)
+def dead_successor_at_the_end_of_the_grace(breach, world):
+    """Nobody pings a node without addresses until it is next in line."""
+    if breach.fault is not Fault.NEW_CLIENT:
+        return False
     owner = world.clients_of(breach.workload).owner
-    return any(
-        absence.overlaps(sign)
-        for absence in world.machines[owner].spans(Trouble.NO_SPEAKER, since=clock.now())
-        for sign in _today(world, owner, Trouble.CORDONED, Trouble.NO_KUBELET, Trouble.BOOTING)
+    others = (world.machines[node] for node in world.machines.keys() - {owner})
+    return any(machine.is_silent for machine in others) and any(
+        clock.now() < max(absence.began, sign.began) + world.settings.failover_s
+        for absence, sign in _signs_of_a_shutdown(world, owner)
     )
 
 

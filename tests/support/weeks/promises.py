@@ -72,8 +72,11 @@ class Moves:
     def _is_in_maintenance(self, node):
         world = self._world
         machine = world.machines[node]
-        heeds_cordon = world.settings.is_production or node in world.story.cordon_flag
-        return machine.has(Trouble.MAINTENANCE) or (heeds_cordon and machine.has(Trouble.CORDONED))
+        if machine.has(Trouble.MAINTENANCE):
+            return True
+        speakers = world.machines.keys() & world.cluster.tasks.keys()
+        all_heed_cordons = world.settings.is_production or speakers <= {*world.story.cordon_flag}
+        return machine.has(Trouble.CORDONED) and all_heed_cordons
 
 
 class Stalls:

@@ -7,8 +7,9 @@ from typing import NamedTuple
 
 from tests.support.weeks.outcome import Fault
 
-from ferrolb.decisions.announce import Advertise, entrance
+from ferrolb.decisions.announce import Advertise, entrance, sharers
 from ferrolb.decisions.failover import Ownership
+from ferrolb.platform import clock
 from ferrolb.protocols.arp_ndp import Announcer
 from ferrolb.speaker.members.metadata import GossipMetadata
 
@@ -63,6 +64,26 @@ def _lasting_withdrawal(monkeypatch):
     monkeypatch.setattr(entrance, "decide_routes", decide_routes)
 
 
+def _route_taken_back(monkeypatch):
+    real = entrance.decide_routes
+    advertised = {}
+    withdrawn_at = {}
+
+    def decide_routes(*args, node, **words):
+        decision = real(*args, node=node, **words)
+        if isinstance(decision, Advertise):
+            advertised[node] = decision
+        elif node in advertised and clock.now() > withdrawn_at.setdefault(node, clock.now()) + 1:
+            return advertised[node]
+        return decision
+
+    monkeypatch.setattr(entrance, "decide_routes", decide_routes)
+
+
+def _withdrawal_without_the_port(monkeypatch):
+    monkeypatch.setattr(sharers, "_falls_back", lambda *_: False)
+
+
 _ON_LAYER2 = "week metal n1 n2 n3; app a l2 Cluster 10.0.0.10 n1 n2 n3; day; "
 _WITH_BGP = "week virtual n1 n2; app b bgp Cluster 10.7.0.10 n1 n2; day; "
 
@@ -78,5 +99,13 @@ PLANTED = {
     ),
     "a route that stays withdrawn": Planted(
         _lasting_withdrawal, _WITH_BGP + "at 0 maintenance n1 for 3", Fault.MISSING_ROUTE
+    ),
+    "a route that returns during maintenance": Planted(
+        _route_taken_back,
+        _WITH_BGP + "at 0 maintenance n1 for 9; at 2 scale b for 1",
+        Fault.UNCAUSED_BREAK,
+    ),
+    "no route for the connections of Pods without the port": Planted(
+        _withdrawal_without_the_port, _WITH_BGP + "at 0 port b for 22", Fault.LONG_STALL
     ),
 }

@@ -12,9 +12,11 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from ferrolb.decisions.config import (
+    ANSWER_PING,
     DUAL_STACK_FIELD,
     PEER_KIND,
     PLACEMENT,
+    REPLY_VIA,
     has_older_crd,
     own_annotations,
     read_failback,
@@ -106,6 +108,8 @@ async def read_change(survey: Survey, intent: Intent) -> Change:
     await survey.read_announcements(with_bgp=any(node.is_plugin_restarting for node in nodes))
     if _has_own_annotations(survey.snapshot(), intent.applied):
         survey.require("ServiceL2Status")
+    if _needs_net_admin(survey.snapshot(), intent.applied):
+        await survey.read_controller_workloads()  # their installer decides how to grant it
     draft = _Draft(survey.snapshot())
     for target in dict.fromkeys(deleted):
         draft.delete(target)
@@ -135,6 +139,13 @@ def _has_own_annotations(snapshot: Snapshot, applied: Sequence[JsonObject]) -> b
         *(service.annotations for service in snapshot.services.values()),
     )
     return any(read_failback(obj)[0] for obj in objects) or not _STAYING.isdisjoint(names)
+
+
+def _needs_net_admin(snapshot: Snapshot, applied: Sequence[JsonObject]) -> bool:
+    """Return whether any advertisement has an annotation for which speakers need `NET_ADMIN`."""
+    objects = (*snapshot.own("L2Advertisement"), *snapshot.own("BGPAdvertisement"), *applied)
+    names = chain(*(object_at(obj, "metadata", "annotations") for obj in objects))
+    return not {ANSWER_PING, REPLY_VIA}.isdisjoint(names)
 
 
 def _require_one_installation(targets: Sequence[Target], others: frozenset[str]) -> None:

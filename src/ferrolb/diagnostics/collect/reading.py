@@ -22,6 +22,7 @@ from ferrolb.diagnostics.snapshot import (
     Snapshot,
     Webhook,
     find_installation,
+    program_of,
     read_mark,
     read_program_pod,
 )
@@ -93,7 +94,8 @@ class Survey:
         """Raise `SurveyError` if controller and speakers run only outside the given namespace."""
         snapshot = self.snapshot()
         found = snapshot.installation
-        if found.others and not (found.is_found or snapshot.own(kube.IP_ADDRESS_POOLS.kind)):
+        is_there = found.is_found or snapshot.speaker_workloads
+        if found.others and not (is_there or snapshot.own(kube.IP_ADDRESS_POOLS.kind)):
             raise SurveyError(
                 "notFound",
                 f"There is no installation in the namespace {found.namespace}; "
@@ -144,19 +146,46 @@ class Survey:
                 for namespace in namespaces
             },
         )
-        lacks_speakers = await self._lacks_speaker_workload()
-        self._snapshot = replace(self._snapshot, lacks_speaker_workload=lacks_speakers)
+        if not (self._snapshot.installation.is_found or self._lb_namespace):
+            await self._locate_workloads()
+        await self._read_speaker_workloads()
 
-    async def _lacks_speaker_workload(self) -> bool:
-        installation = self._snapshot.installation
-        if installation.speakers or not installation.controllers:
-            return False
-        own = Query(namespace=installation.namespace)
-        listing = await self._source.read(resources.DAEMON_SETS, own)
-        return not listing.failure and not any(
-            read_program_pod(object_at(daemon_set, "spec", "template"), is_running=False)
-            for daemon_set in self._decode(resources.DAEMON_SETS, listing, _decode_object)
+    async def _locate_workloads(self) -> None:
+        """Find the namespace of an installation that has workloads, but not a single Pod."""
+        found = await asyncio.gather(
+            self._workloads(resources.DAEMON_SETS, _ALL),
+            *(self._workloads(kube.DEPLOYMENTS, query) for query in resources.CONTROLLERS),
         )
+        names = {text_at(obj, "metadata", "namespace") for some in found for obj in some or ()}
+        installation = self._snapshot.installation
+        if names and installation.namespace not in names:
+            installation = replace(installation, namespace=min(names))
+            self._snapshot = replace(self._snapshot, installation=installation)
+
+    async def _read_speaker_workloads(self) -> None:
+        installation = self._snapshot.installation
+        nodes = self._snapshot.nodes
+        found = None
+        if not nodes or nodes.keys() - installation.speakers.keys():
+            own = Query(namespace=installation.namespace)
+            found = await self._workloads(resources.DAEMON_SETS, own)
+        has_only_controllers = bool(installation.controllers) and not installation.speakers
+        self._snapshot = replace(
+            self._snapshot,
+            speaker_workloads=found or (),
+            lacks_speaker_workload=found == [] and has_only_controllers,
+        )
+
+    async def read_controller_workloads(self) -> None:
+        """Read the controller's Deployments, for advice only: a failure is not recorded."""
+        own = Query(namespace=self._snapshot.installation.namespace)
+        self._objects[kube.DEPLOYMENTS.kind] = await self._workloads(kube.DEPLOYMENTS, own) or []
+
+    async def _workloads(self, resource: kube.Resource, query: Query) -> list[JsonObject] | None:
+        """Return the workloads of controller and speakers; None if they cannot be listed."""
+        listing = await self._source.read(resource, query)
+        found = self._decode(resource, listing, _decode_object)
+        return None if listing.failure else [obj for obj in found if program_of(obj)]
 
     async def read_programs(self) -> list[ProgramPod]:
         """Return the installation's Pods that have a node; raise `SurveyError` if not readable."""
@@ -264,6 +293,11 @@ class Survey:
             key = ServiceKey(text_at(about, "namespace"), text_at(about, "name"))
             events.setdefault(key, []).append(event)
         self._snapshot = replace(self._snapshot, events=events)
+
+    async def read_overwrites(self) -> None:
+        """Read the events that tell whether another program writes the status of Services."""
+        reasons = ("StatusOverwritten", "StatusSettled")
+        await asyncio.gather(*(self.read_all_events({"reason": reason}) for reason in reasons))
 
     async def read_webhooks(self) -> None:
         """Read the webhooks that guard the configuration, and whether their Services exist."""

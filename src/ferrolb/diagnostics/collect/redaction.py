@@ -109,6 +109,8 @@ class Redactor:
         container = self._containers.get(_identity(text_at(about, "kind"), about))
         if text_at(about, "kind") == "DaemonSet" and text_at(about, "name").endswith("speaker"):
             return True  # as `preflight` recognizes it, also without the right to list DaemonSets
+        if text_at(about, "kind") == "ReplicaSet" and text_at(event, "reason") == "FailedCreate":
+            return container is not None or "controller-" in text_at(about, "name")
         return source in _OWN_SOURCES or (
             container is not None
             and text_at(about, "fieldPath") in {"", f"spec.containers{{{container}}}"}

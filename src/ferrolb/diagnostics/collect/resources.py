@@ -63,6 +63,7 @@ PROGRAMS: Final = tuple(
     for label in ("component", "app.kubernetes.io/component")
     for component in ("controller", "speaker")
 )
+CONTROLLERS: Final = tuple(query for query in PROGRAMS if "controller" in query.labels.values())
 KUBE_PROXY: Final = Query(namespace="kube-system", name="kube-proxy")
 PEER_DEFINITION: Final = Query(name="bgppeers.metallb.io")
 

@@ -11,6 +11,7 @@ from ferrolb.diagnostics.explain.backends import are_backends_unread
 from ferrolb.diagnostics.explain.candidates import next_hops
 from ferrolb.diagnostics.explain.catalogue import CATALOGUE, Entry, Finding, Kind
 from ferrolb.diagnostics.explain.census import MAX_EXPLAINED, Census, State
+from ferrolb.diagnostics.explain.checks.assignments import overwritten_services
 from ferrolb.diagnostics.explain.checks.examination import Examination
 from ferrolb.diagnostics.explain.checks.failover import silent_nodes
 from ferrolb.diagnostics.explain.checks.moves import last_move, recent_moves
@@ -86,6 +87,7 @@ __all__ = [
     "needs_all_services",
     "needs_explanations",
     "next_hops",
+    "overwritten_services",
     "readiness",
     "recent_moves",
     "reply_path_needs_endpoints",

@@ -13,6 +13,7 @@ from ferrolb.diagnostics.explain.backends import about_backends
 from ferrolb.diagnostics.explain.catalogue import (
     Entry,
     Finding,
+    of_admission,
     of_bgp,
     of_nodes,
     of_pools,
@@ -42,6 +43,13 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions, Snapshot
 
 _HOSTNAME: Final = "kubernetes.io/hostname"
+
+_FAULTS: Final = (
+    of_programs.SPEAKER_STOPPED.code,
+    of_admission.POD_REFUSED.code,
+    of_admission.BY_POD_SECURITY.code,
+    of_nodes.NETWORK_UNAVAILABLE.code,
+)
 
 _IF_NONE_IS_SELECTED: Final = {
     of_nodes.NOT_SELECTED: of_nodes.NONE_SELECTED,
@@ -154,7 +162,7 @@ def no_node(
         of_nodes.NO_LOCAL_ENDPOINT.code: 1,
         of_nodes.NOT_SELECTED.code: -1,
     }
-    faults = {of_programs.SPEAKER_STOPPED.code: 1, of_nodes.NETWORK_UNAVAILABLE.code: 1}
+    faults = dict.fromkeys(_FAULTS, 1)
     if any(excluded[node].code in faults for node in homes & excluded.keys()):
         order = faults
     code = max(counts, key=lambda code: (order.get(code, 0), counts[code]))

@@ -3,18 +3,28 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import StrEnum
+from enum import Enum, StrEnum, auto
 from typing import TYPE_CHECKING, Final
 
 from typing_extensions import override
 
-from ferrolb.model import object_at, text_at
+from ferrolb.model import array_at, object_at, text_at
 
 if TYPE_CHECKING:
     from ferrolb.model import Json, JsonObject
 
 CHART_ANNOTATION: Final = "ferrolb.io/chart"
 """The annotation of workloads from FerroLB's chart, with the name that the chart had."""
+
+
+class Way(Enum):
+    """What has made a workload. It decides where a user changes the workload's settings."""
+
+    OPERATOR = auto()
+    CHART = auto()
+    METALLB_CHART = auto()
+    MANIFEST = auto()
+    """A manifest or a kustomization."""
 
 
 class Source(StrEnum):
@@ -83,3 +93,20 @@ def installer_of(obj: Json) -> Installer | None:
         if name := text_at(marks, key).partition(":")[0]:
             return Installer(source, name)
     return None
+
+
+def operator_object_of(workload: Json) -> str:
+    """Return the name of the `MetalLB` object that owns a workload; "" if there is none."""
+    owners = array_at(workload, "metadata", "ownerReferences")
+    return next((text_at(one, "name") for one in owners if text_at(one, "kind") == "MetalLB"), "")
+
+
+def way_of(workload: Json) -> Way:
+    """Return what has made a Deployment or DaemonSet."""
+    marks = marks_of(workload)
+    if operator_object_of(workload):
+        return Way.OPERATOR
+    if CHART_ANNOTATION in marks:
+        return Way.CHART
+    is_metallbs = text_at(marks, "helm.sh/chart").startswith("metallb")
+    return Way.METALLB_CHART if is_metallbs else Way.MANIFEST

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ferrolb.diagnostics.explain.catalogue import of_answers
+from ferrolb.diagnostics.explain.catalogue import of_answers, of_cluster
 from ferrolb.diagnostics.explain.checks.check import (
     as_causes,
     counted,
@@ -32,10 +32,12 @@ def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> 
     if not decisions.facts and not snapshot.objects.get("ConfigMap"):
         del results["strictARP"]
         unseen += ("the mode of kube-proxy",)
-    if results.get("Pod Security") == [] and (uncertainty := unknown_pod_security(snapshot)):
+    all_findings = [finding for findings in results.values() for finding in findings]
+    if any(finding.code == of_cluster.POD_SECURITY.code for finding in all_findings):
+        results.pop("Pod Security", None)  # whichever check has found it, this one has not passed
+    elif "Pod Security" in results and (uncertainty := unknown_pod_security(snapshot)):
         del results["Pod Security"]
         unseen += (uncertainty,)
-    all_findings = [finding for findings in results.values() for finding in findings]
     all_findings += unanswered_probes(examination)
     shown = ranked(all_findings, ignore)
     findings = [finding for finding in shown if not finding.entry.is_uncertain]

@@ -5,28 +5,33 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ferrolb.diagnostics.explain import kubectl
-from ferrolb.diagnostics.explain.installers import CHART_ANNOTATION, Source, installer_of, marks_of
+from ferrolb.diagnostics.explain.installers import (
+    Source,
+    Way,
+    installer_of,
+    operator_object_of,
+    way_of,
+)
 from ferrolb.diagnostics.report import advice, command
-from ferrolb.diagnostics.snapshot import read_program_pod
-from ferrolb.model import array_at, object_at, text_at
+from ferrolb.diagnostics.snapshot import program_of
+from ferrolb.model import text_at
 
 if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Snapshot
-    from ferrolb.model import JsonObject, NodeName
+    from ferrolb.model import JsonObject, NodeName, ObjectRef
 
 
 def set_failover_time(snapshot: Snapshot, node: NodeName, time: str, *, has_flag: bool) -> str:
     """Return the step that gives the speakers a failover time; `has_flag`: theirs is a flag."""
     namespace = snapshot.installation.namespace
     deployment = _controller_deployment(snapshot)
-    for owner in array_at(deployment, "metadata", "ownerReferences"):
-        if text_at(owner, "kind") == "MetalLB":
-            ref = kubectl.own_ref(snapshot, "MetalLB", text_at(owner, "name"))
-            config: JsonObject = {"annotations": {"ferrolb.io/failover-time": time}}
-            return kubectl.patch_spec(ref, {"speakerConfig": config})
+    if owner := operator_object_of(deployment):
+        config: JsonObject = {"annotations": {"ferrolb.io/failover-time": time}}
+        ref = kubectl.own_ref(snapshot, "MetalLB", owner)
+        return kubectl.patch_spec(ref, {"speakerConfig": config})
     value = f"speaker.failoverTime={time}"
     installer = installer_of(deployment)
-    if installer and _is_of_metallbs_chart(deployment):
+    if installer and way_of(deployment) is Way.METALLB_CHART:
         annotation = f"ferrolb.io/failover-time: {time}"
         return advice(f"in the values of {installer}, add {annotation} to speaker.podAnnotations")
     if installer and installer.source is Source.HELM:
@@ -36,9 +41,7 @@ def set_failover_time(snapshot: Snapshot, node: NodeName, time: str, *, has_flag
         return advice(f"set {value} in the file with all your values, and run: {upgrade}")
     if installer:
         setting = (
-            value
-            if CHART_ANNOTATION in marks_of(deployment)
-            else f"--failover-time={time} on the speakers"
+            value if way_of(deployment) is Way.CHART else f"--failover-time={time} on the speakers"
         )
         return advice(f"in the source of {installer}, set {setting}")
     pod = snapshot.installation.speakers.get(node)
@@ -53,7 +56,7 @@ def set_failover_time(snapshot: Snapshot, node: NodeName, time: str, *, has_flag
 def allow_marking(snapshot: Snapshot, namespace: str) -> str:
     """Return the step that grants the rights of `--drop-dead-endpoints` in a namespace."""
     deployment = _controller_deployment(snapshot)
-    if CHART_ANNOTATION in marks_of(deployment):
+    if way_of(deployment) is Way.CHART:
         return advice(f"upgrade the release, with {namespace} in the chart value dropDeadEndpoints")
     installation = snapshot.installation
     account = next((pod.account for pod in installation.controllers), "") or "controller"
@@ -64,13 +67,45 @@ def allow_marking(snapshot: Snapshot, namespace: str) -> str:
     )
 
 
+def has_operator(snapshot: Snapshot) -> bool:
+    """Return whether MetalLB's operator makes the workloads, as far as they were read."""
+    workloads = (_controller_deployment(snapshot), *snapshot.speaker_workloads)
+    return any(map(operator_object_of, workloads))
+
+
+def net_admin_grant(snapshot: Snapshot) -> str:
+    """Return what gives the speakers `NET_ADMIN`, as a phrase that follows "by"."""
+    if has_operator(snapshot):
+        return (
+            "applying deploy/operator-net-admin.yaml, and only then adding "
+            "openshift.io/required-scc: ferrolb-net-admin to speakerConfig.annotations"
+        )
+    return "the chart's speaker.netAdmin, or the Kustomize component net-admin"
+
+
+def place_of_setting(workload: JsonObject, value: str, *, by_operator: str) -> str:
+    """Return where to set a part of a workload's Pods, given its names in chart and operator."""
+    program = program_of(workload)
+    match way_of(workload):
+        case Way.OPERATOR:
+            return f"{program}Config.{by_operator} of the MetalLB object"
+        case Way.CHART | Way.METALLB_CHART:
+            return f"the chart value {program}.{value}"
+        case Way.MANIFEST:
+            return f"the Pod template of {text_at(workload, 'metadata', 'name')}"
+
+
+def retry_now(workload: ObjectRef, attempt: str) -> tuple[str, ...]:
+    """Return the steps that make Kubernetes create a workload's missing Pods at once.
+
+    Any change of the object ends its controller's back-off. Unlike `kubectl rollout restart`, an
+    annotation leaves the running Pods alone.
+    """
+    return (
+        advice("Kubernetes can take 17 minutes to try again, unless you run:"),
+        kubectl.set_metadata("annotate", workload, {"retried": attempt}),
+    )
+
+
 def _controller_deployment(snapshot: Snapshot) -> JsonObject:
-    for deployment in snapshot.own("Deployment"):
-        if read_program_pod(object_at(deployment, "spec", "template"), is_running=False):
-            return deployment
-    return {}
-
-
-def _is_of_metallbs_chart(workload: JsonObject) -> bool:
-    marks = marks_of(workload)
-    return text_at(marks, "helm.sh/chart").startswith("metallb") and CHART_ANNOTATION not in marks
+    return next(filter(program_of, snapshot.own("Deployment")), {})

@@ -21,6 +21,7 @@ from ferrolb.diagnostics.snapshot.installation import (
     ProgramPod,
     find_installation,
     is_ferrolb,
+    program_of,
     read_program_pod,
 )
 from ferrolb.diagnostics.snapshot.marks import read_mark
@@ -45,6 +46,7 @@ __all__ = [
     "is_ferrolb",
     "is_of_gateway",
     "losses_at_start",
+    "program_of",
     "read_backend",
     "read_mark",
     "read_program_pod",

@@ -46,6 +46,8 @@ class Snapshot:
     installation: Installation = field(default_factory=Installation)
     lacks_speaker_workload: bool = False
     """The controller has a Pod, and its namespace has neither Pod nor DaemonSet of speakers."""
+    speaker_workloads: Sequence[JsonObject] = ()
+    """The speakers' DaemonSets. They are read only if some node has no speaker's Pod."""
     services: Mapping[ServiceKey, Service] = field(default_factory=dict)
     has_all_services: bool = False
     refusals: Mapping[ServiceKey, AddressCondition] = field(default_factory=dict)

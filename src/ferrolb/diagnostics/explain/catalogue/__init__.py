@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from ferrolb.diagnostics.explain.catalogue import (
+    of_admission,
     of_answers,
     of_bgp,
     of_cluster,
@@ -40,6 +41,7 @@ CATALOGUE: Final = {
         "BGP": of_bgp,
         "Controller and speakers": of_programs,
         "The cluster": of_cluster,
+        "Refused Pods": of_admission,
         "Findings from events": of_events,
         "Migration from MetalLB": of_migration,
         "Objects and routes at a switch": of_switching,

@@ -74,6 +74,12 @@ SINGLE_CONTROLLER = Entry(
     remedy="Run [two controllers](high-availability.md).",
 )
 
+SINGLE_CONTROLLER_OF_OPERATOR = SINGLE_CONTROLLER.variant(
+    SINGLE_CONTROLLER.text,
+    "the operator runs only one: with controllerNodeSelector in the MetalLB object, "
+    "keep it on a node without Pods of {service:some}",
+)
+
 NODE_NOT_WATCHED = Entry(
     "nodeNotWatched",
     Severity.WARNING,

@@ -15,7 +15,7 @@ ASYMMETRIC = Entry(
     ),
     (
         "if clients are behind a router, annotate the L2Advertisement {layer2:q} with "
-        "ferrolb.io/reply-via=ROUTER/LENGTH, and set the chart's speaker.netAdmin",
+        "ferrolb.io/reply-via=ROUTER/LENGTH, and grant NET_ADMIN by {grant}",
     ),
     meaning=(
         "An address is announced on an interface without the default route. That is "

@@ -7,22 +7,26 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import NodeRule, addresses_of
 from ferrolb.decisions.config import PEER_KIND
-from ferrolb.diagnostics.explain import kubectl, segment, texts
+from ferrolb.diagnostics.explain import segment, texts
 from ferrolb.diagnostics.explain.catalogue import Finding, of_bgp, of_cluster, of_layer2, of_nodes
 from ferrolb.diagnostics.explain.checks.check import Check, may_use_layer2
+from ferrolb.diagnostics.explain.events import contested_status
 from ferrolb.diagnostics.explain.exclusions import excluded_by_label, node_obstacle
 from ferrolb.diagnostics.explain.finding import group_by_nodes, on_nodes
+from ferrolb.diagnostics.explain.refused_pods import (
+    ENFORCED_LEVEL,
+    admit_privileged_pods,
+    refused_pods,
+)
 from ferrolb.diagnostics.report import Severity, name_some
 from ferrolb.diagnostics.snapshot import read_program_pod
-from ferrolb.model import Namespace, ObjectRef, array_at, is_served, object_at, text_at
+from ferrolb.model import Namespace, array_at, is_served, object_at, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ferrolb.diagnostics.snapshot import Decisions, Snapshot
     from ferrolb.model import Json
-
-_ENFORCE: Final = "pod-security.kubernetes.io/enforce"
 
 _SPEAKER_PORTS: Final = (7946, 9120, 17472)
 """The speakers' host ports in FerroLB's manifest: gossip, metrics and probes."""
@@ -76,6 +80,8 @@ def _pod_security(decisions: Decisions) -> Iterator[Finding]:
 
     Without a label the API server's default applies, which shows only in a rejected Pod.
     """
+    if decisions.has_no_speakers:
+        return
     snapshot = decisions.snapshot
     name = snapshot.installation.namespace
     level = _enforced_level(snapshot)
@@ -86,14 +92,9 @@ def _pod_security(decisions: Decisions) -> Iterator[Finding]:
             if text_at(event, "involvedObject", "name").endswith("speaker")
         )
         level = next(filter(None, map(texts.violated_level_in, messages)), "")
-    if level not in {"", "privileged"}:
-        yield of_cluster.POD_SECURITY(
-            namespace=name,
-            level=level,
-            fix=kubectl.set_metadata(
-                "label", ObjectRef("Namespace", "", name), {_ENFORCE: "privileged"}
-            ),
-        )
+    is_told = any(found.code == of_cluster.POD_SECURITY.code for found in refused_pods(snapshot))
+    if level not in {"", "privileged"} and not is_told:
+        yield of_cluster.POD_SECURITY(namespace=name, level=level, fix=admit_privileged_pods(name))
 
 
 def unknown_pod_security(snapshot: Snapshot) -> str:
@@ -102,13 +103,13 @@ def unknown_pod_security(snapshot: Snapshot) -> str:
         return ""
     return (
         "whether the cluster's default for Pod Security admits speakers; "
-        f"the label {_ENFORCE}=privileged on their namespace does"
+        f"the label {ENFORCED_LEVEL}=privileged on their namespace does"
     )
 
 
 def _enforced_level(snapshot: Snapshot) -> str:
     labels = snapshot.namespaces.get(Namespace(snapshot.installation.namespace), {})
-    return labels.get(_ENFORCE, "")
+    return labels.get(ENFORCED_LEVEL, "")
 
 
 def _host_ports(decisions: Decisions) -> Iterator[Finding]:
@@ -153,6 +154,7 @@ def _other_load_balancer(decisions: Decisions) -> Iterator[Finding]:
         and service.is_load_balancer
         and decisions.view.handles(service)
         and not (service.allocated_from or service.legacy_pool_mark)
+        and not contested_status(decisions.snapshot, service)
         and not ((ips := addresses_of(service)) and decisions.view.index.pool_of(ips))
     ]
     if foreign:

@@ -6,7 +6,11 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.explain.catalogue import Kind
-from ferrolb.diagnostics.explain.checks.assignments import KEPT_ADDRESSES, SERVED_CLASSES
+from ferrolb.diagnostics.explain.checks.assignments import (
+    KEPT_ADDRESSES,
+    OVERWRITTEN,
+    SERVED_CLASSES,
+)
 from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.checks.cluster import CLUSTER, STRICT_ARP
 from ferrolb.diagnostics.explain.checks.failover import FAILOVER
@@ -29,7 +33,7 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions
 
 _SURROUNDINGS: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK, REPLY_PATH, REPLY_RULES, LEFTOVERS)
-PREFLIGHT: Final = (*_SURROUNDINGS, KEPT_ADDRESSES)
+PREFLIGHT: Final = (OVERWRITTEN, *_SURROUNDINGS, KEPT_ADDRESSES)
 
 STATUS: Final = (
     *HEALTH,

@@ -13,7 +13,7 @@ from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.failover_time import needless_failovers
 from ferrolb.diagnostics.explain.finding import age_s, on_nodes
 from ferrolb.diagnostics.explain.programs import is_about_marking, reported
-from ferrolb.diagnostics.explain.settings import allow_marking
+from ferrolb.diagnostics.explain.settings import allow_marking, has_operator
 from ferrolb.model import ObjectRef
 
 if TYPE_CHECKING:
@@ -86,7 +86,11 @@ def _obstacles_to_dropping(decisions: Decisions) -> Iterator[Finding]:
     yield from _unwatched_nodes(decisions, keys)
     hosts = {pod.node for pod in snapshot.installation.controllers if pod.is_ready and pod.node}
     if len(hosts) == 1:
-        yield of_failover.SINGLE_CONTROLLER(service=keys, host=min(hosts))
+        yield (
+            of_failover.SINGLE_CONTROLLER_OF_OPERATOR
+            if has_operator(snapshot)
+            else of_failover.SINGLE_CONTROLLER
+        )(service=keys, host=min(hosts))
 
 
 def _why_dropping_is_off(decisions: Decisions) -> str:

@@ -17,6 +17,7 @@ from ferrolb.diagnostics.explain import kubectl, segment
 from ferrolb.diagnostics.explain.catalogue import Finding, of_replies
 from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.finding import on_nodes
+from ferrolb.diagnostics.explain.settings import net_admin_grant
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -77,7 +78,10 @@ def _ineffective_annotations(
     routing = ping = _lasting_obstacle(decisions.facts[node])
     if facts is not None and not routing:
         rights = "" if facts.has_net_admin else NO_NET_ADMIN
-        routing, ping = facts.routing_obstacle or rights, facts.ping_obstacle or rights
+        routing, ping = (
+            _with_grant(snapshot, obstacle or rights)
+            for obstacle in (facts.routing_obstacle, facts.ping_obstacle)
+        )
     for advertisement in (one for one in annotated if node in one.nodes):
         ref = kubectl.own_ref(snapshot, L2_ADVERTISEMENT_KIND, advertisement.name)
         if bridge and bridge in _reply_via_interfaces(decisions.facts[node], advertisement):
@@ -94,6 +98,13 @@ def _ineffective_annotations(
     for name in sorted({one.name for one in routed}):
         ref = kubectl.own_ref(snapshot, BGP_ADVERTISEMENT_KIND, name)
         yield of_replies.NO_PING(node=node, ref=ref, obstacle=ping)
+
+
+def _with_grant(snapshot: Snapshot, obstacle: str) -> str:
+    """Say how to grant `NET_ADMIN`, if that is the obstacle. Older speakers name the chart."""
+    if obstacle.startswith(NO_NET_ADMIN):
+        return f"{NO_NET_ADMIN}; grant it by {net_admin_grant(snapshot)}"
+    return obstacle
 
 
 def _lasting_obstacle(facts: NodeFacts) -> str:
@@ -150,6 +161,7 @@ def _asymmetric_replies(decisions: Decisions) -> list[Finding]:
         for node in _announcers(decisions)
         for name, pool in view.pools.pools.items()
         for found in _asymmetry_findings(
+            decisions.snapshot,
             decisions.facts[node],
             pool,
             [one for one in view.advertisements_of_pool(name) if node in one.nodes],
@@ -158,7 +170,7 @@ def _asymmetric_replies(decisions: Decisions) -> list[Finding]:
 
 
 def _asymmetry_findings(
-    facts: NodeFacts, pool: Pool, advertisements: list[L2Advertisement]
+    snapshot: Snapshot, facts: NodeFacts, pool: Pool, advertisements: list[L2Advertisement]
 ) -> Iterator[Finding]:
     cured = {router.version for one in advertisements for router in one.reply_via}
     obstacle = _lasting_obstacle(facts)
@@ -170,6 +182,7 @@ def _asymmetry_findings(
                     node=facts.node,
                     pool=pool.name,
                     layer2=advertisement.name,
+                    grant=net_admin_grant(snapshot),
                     names=sorted(names),
                     default=routing.default_interface,
                     family="IPv6 " if routing.version == 6 else "IPv4 " if cured else "",

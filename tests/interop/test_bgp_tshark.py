@@ -106,7 +106,7 @@ def test_every_type_of_message_is_understood(seen: dict[str, list[str]]) -> None
 
 def test_open(seen: dict[str, list[str]]) -> None:
     assert seen["as"] == ["23456"]
-    assert seen["capabilities"] == ["1", "1", "2", "6", "65"]
+    assert seen["capabilities"] == ["1", "1", "2", "6", "64", "65"]
 
 
 def test_routes(seen: dict[str, list[str]]) -> None:

@@ -3,8 +3,8 @@
 import re
 
 import pytest
-from tests.peers.bfd_routers import BfdNode
-from tests.peers.bgp_routers import NODE, NODE6, ROUTER, ROUTER6, ROUTERS, Bird, Frr, new_network
+from tests.peers.bfd_routers import BfdFrr, BfdNode
+from tests.peers.bgp_routers import NODE, NODE6, ROUTER, ROUTER6, Bird, Frr, Gobgp, new_network
 from tests.support.cluster import wait_until
 from tests.support.repetitions import variants
 from tests.support.routing import peer_object
@@ -12,6 +12,15 @@ from tests.support.routing import peer_object
 pytestmark = pytest.mark.rule("B-114")
 
 FOUR, SIX = "192.0.2.1/32", "2001:db8::1/128"
+
+
+class FrrWithZebra(BfdFrr):
+    """FRR as on a router. Without zebra, it refuses a link-local next hop."""
+
+    def start(self):
+        lines = ["router bgp 64512", f" bgp router-id {ROUTER}", " no bgp ebgp-requires-policy"]
+        lines += [f" neighbor {NODE} remote-as 64513", f" neighbor {NODE} passive"]
+        self.start_with([*lines, " address-family ipv6 unicast", f"  neighbor {NODE} activate"])
 
 
 class Scene:
@@ -50,7 +59,7 @@ def scene(kind, tmp_path):
         yield Scene(world, tmp_path, kind)
 
 
-@pytest.mark.parametrize("kind", variants(ROUTERS[0], long=ROUTERS[1:]))
+@pytest.mark.parametrize("kind", variants(FrrWithZebra, long=[Bird, Gobgp]))
 def test_the_ipv6_next_hop_of_an_ipv4_session_follows_the_interface(scene):
     scene.address("delete", f"{NODE6}/64")
     scene.address("add", "fd00:99::d/64 nodad preferred_lft 0")

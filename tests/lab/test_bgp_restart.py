@@ -12,6 +12,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -109,7 +110,18 @@ class Network(RoutedCluster):
         """Return the next hops in the router's kernel: nodes by name, others with the device."""
         routes = self.on_router("ip", "-6" if ":" in ip else "-4", "route", "show", ip)
         hops = re.findall(r"via (?:inet6 )?(\S+) dev (\S+)", routes)
-        return {NODES.get(hop, f"{hop}%{device}") for hop, device in hops}
+        names = NODES | self.link_locals
+        return {names.get(hop, f"{hop}%{device}") for hop, device in hops}
+
+    @cached_property
+    def link_locals(self) -> dict[str, str]:
+        """The nodes by their link-local addresses in the lab's network, which FRR routes by."""
+        show = ("ip", "-6", "address", "show", "dev", "eth0", "scope", "link")
+        return {
+            address: node
+            for node in ("n1", "n2")
+            for address in re.findall(r"fe80[^/]+", self.lab.exec(node, show).stdout)
+        }
 
     def wait_both_led(self, *nodes: str) -> None:
         for ip in (FOUR, SIX):

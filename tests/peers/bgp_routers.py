@@ -1,10 +1,11 @@
-"""Routers of others (FRR, BIRD, GoBGP) in a network of namespaces, with a node of ours beside them.
+"""Routers of others in a network of namespaces, with a node of ours beside them.
 
 A router listens, as all do that serve MetalLB, and dials as well where it is configured to. It
 has 10.99.0.2 and fd00:99::2, the node 10.99.0.3 and fd00:99::3.
 """
 
 import json
+import os
 import shutil
 import sys
 import time
@@ -178,11 +179,13 @@ class Gobgp(Router):
             lines += ["peer-as = 64513", f'auth-password = "{password}"' if password else ""]
             lines += ["[neighbors.transport.config]", f"passive-mode = {str(not dials).lower()}"]
             lines += ["[neighbors.timers.config]", "connect-retry = 1"]
+            lines += ["[neighbors.graceful-restart.config]", "enabled = true"]
             if is_near:
                 lines += ["[neighbors.ttl-security.config]", "enabled = true", "ttl-min = 255"]
             for family in ("ipv4", "ipv6"):
                 lines += ["[[neighbors.afi-safis]]", "[neighbors.afi-safis.config]"]
                 lines += [f'afi-safi-name = "{family}-unicast"']
+                lines += ["[neighbors.afi-safis.mp-graceful-restart.config]", "enabled = true"]
         config = self._folder / "gobgp.toml"
         config.write_text("\n".join(lines), encoding="utf-8")
         self._launch(
@@ -197,6 +200,31 @@ class Gobgp(Router):
         rib = ("global", "rib", "-a", f"ipv{version}", "-j")
         out = self._run("gobgp", "--target", self._api, *rib)
         return {prefix: json.dumps(paths) for prefix, paths in json.loads(out).items()}
+
+
+class Openbgpd(Router):
+    """OpenBGPD, which only listens here, and takes no IPv6 next hop for IPv4 routes."""
+
+    program, package = "bgpctl", "openbgpd"
+
+    @classmethod
+    def is_missing(cls) -> bool:
+        return super().is_missing() or os.getuid() != 0  # it changes to a user of its own
+
+    def start(self, **_: object) -> None:
+        lines = ["AS 64512", "router-id 10.99.0.2", "fib-update no"]
+        for node in (NODE, NODE6):
+            lines += [f"neighbor {node} {{", "remote-as 64513", "passive"]
+            lines += ["announce IPv4 unicast", "announce IPv6 unicast", "}"]
+        config = self._folder / "bgpd.conf"
+        config.write_text("\n".join([*lines, "allow from any", ""]), encoding="utf-8")
+        self._run("mkdir", "-p", "/run/openbgpd")
+        self._launch("/usr/sbin/bgpd", "-d", "-f", str(config), until=lambda: self.routes(4))
+
+    def routes(self, version: int) -> dict[str, str]:
+        family = "inet" if version == 4 else "inet6"
+        table = json.loads(self._run("bgpctl", "-j", "show", "rib", "detail", family))
+        return {path["prefix"]: json.dumps(path) for path in table.get("rib", ())}
 
 
 ROUTERS: Final = (Frr, Bird, Gobgp)
@@ -218,6 +246,10 @@ class Node:
         assert self._program.stdin is not None
         self._program.stdin.write(command + "\n")
         self._program.stdin.flush()
+
+    def kill(self) -> None:
+        """End the program as a crash does."""
+        self._world.kill(self._program)
 
     def hear(self, event: str) -> dict[str, Any]:
         """Return the next event of that name; the ones before are passed over."""

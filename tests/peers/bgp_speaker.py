@@ -14,7 +14,14 @@ from typing import Any
 
 from ferrolb.model import Community
 from ferrolb.platform.net import BgpEndpoint, BgpListener, BgpNews, BgpSession
-from ferrolb.protocols.bgp import AddressFamily, PathAttributes, Peer, PeerSettings, SessionUp
+from ferrolb.protocols.bgp import (
+    RESTART_TIME_S,
+    AddressFamily,
+    PathAttributes,
+    Peer,
+    PeerSettings,
+    SessionUp,
+)
 from ferrolb.speaker.bgp.record import cause_of
 
 
@@ -50,7 +57,7 @@ def session_of(options: Options) -> BgpSession:
         hold_time_s=options.hold_time_s,
         connect_time_s=1,
         is_graceful_restart=bool(options.restart_time_s),
-        restart_time_s=options.restart_time_s,
+        restart_time_s=options.restart_time_s or RESTART_TIME_S,
     )
 
     def tell(news: BgpNews) -> None:

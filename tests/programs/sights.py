@@ -130,7 +130,7 @@ def _routes(router):
         hello, to = session.open, session.endpoint
         yield (
             f"session {name} asn={hello.asn} id={hello.router_id} hold={hello.hold_time_s} "
-            f"restart={hello.capabilities.graceful_restart is not None} from={session.source} "
+            f"restart={session.asks_for_restart} from={session.source} "
             f"to={to.address} port={to.port} device={to.interface} password={to.password}"
         )
         for prefix, route in session.routes.items():

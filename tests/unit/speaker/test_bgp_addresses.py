@@ -1,5 +1,6 @@
 """Which of a node's addresses a BGP session uses, and when it must start anew."""
 
+from dataclasses import replace
 from ipaddress import ip_address, ip_interface
 
 import pytest
@@ -34,6 +35,28 @@ def node_with(text):
 def test_only_an_address_in_its_own_or_the_routers_subnet_replaces_one(local, present, is_replaced):
     router = ip_address("10.2.0.254")
     assert node_with(present).is_replaced(ip_address(local), router=router) is is_replaced
+
+
+@pytest.mark.parametrize(
+    ("router", "local", "expected"),
+    [
+        ("10.1.0.254", "10.1.0.1", "fe80::1"),
+        ("10.2.0.254", "10.2.0.1", "fe80::2"),
+        ("10.2.0.254", "10.1.0.1", "None"),
+        ("10.3.0.254", "10.1.0.1", "None"),
+        ("10.1.0.254", "10.1.0.9", "None"),
+    ],
+)
+def test_the_link_local_next_hop_is_of_the_link_that_both_ends_are_on(router, local, expected):
+    addresses = NodeAddresses("n1")
+    interfaces = {
+        index: replace(
+            node_with(f"10.{index}.0.1/24").interfaces[1], link_local=ip_address(f"fe80::{index}")
+        )
+        for index in (1, 2)
+    }
+    addresses.set_interfaces(interfaces)
+    assert str(addresses.link_local_towards(ip_address(router), ip_address(local))) == expected
 
 
 def test_the_router_id_is_not_an_external_address_that_nodes_may_share():

@@ -38,7 +38,8 @@ _RESTART_ENTRY_BYTES: Final = 4
 class GracefulRestart:
     """The Graceful Restart capability (RFC 4724 section 3).
 
-    A router that sends it keeps the routes of a restarting peer.
+    A router that sends it keeps the routes of a restarting peer, for the families that the peer
+    lists in its own.
     """
 
     time_s: int

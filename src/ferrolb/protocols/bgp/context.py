@@ -32,6 +32,8 @@ class Context:
     """Failed attempts and short sessions since the last stable one; it sets the backoff."""
     is_plain: bool = False
     """The next OPEN has no capabilities, as the peer has rejected them."""
+    refuses_link_local: bool = False
+    """The peer has ended a session with a link-local next hop, so later ones have none."""
     has_had_session: bool = False
     last_id: int = 0
 

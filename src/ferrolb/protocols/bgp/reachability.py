@@ -41,11 +41,18 @@ class Reachable:
     prefixes: list[Prefix]
 
 
-def reach_header(family: AddressFamily, next_hop: IPAddress) -> bytes:
-    """Return what stands before the prefixes in an MP_REACH_NLRI."""
+def reach_header(
+    family: AddressFamily, next_hop: IPAddress, link_local: IPv6Address | None = None
+) -> bytes:
+    """Return what stands before the prefixes in an MP_REACH_NLRI.
+
+    `link_local` follows a global IPv6 next hop (RFC 2545 section 3).
+    """
     packed = next_hop.packed
     if next_hop.version == 6 and next_hop.is_link_local:
-        packed *= 2  # also in place of the global address (RFC 2545 section 3), as FRR sends it
+        packed *= 2  # also in place of the global address, as FRR sends it
+    elif next_hop.version == 6 and link_local is not None:
+        packed += link_local.packed
     return _family(family) + bytes((len(packed),)) + packed + b"\0"
 
 

@@ -81,6 +81,7 @@ class Routes:
             terms=session.terms,
             asn=asn,
             next_hops=session.next_hops,
+            link_local=session.link_local,
             max_bytes=session.max_bytes,
             is_draining=self._is_draining,
         )

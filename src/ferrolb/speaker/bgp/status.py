@@ -109,6 +109,7 @@ def _session(session: Session) -> JsonObject:
         "holdTimeSeconds": session.hold_time_s,
         "keepaliveTimeSeconds": session.keepalive_time_s,
         "nextHops": hops,
+        **({"linkLocalNextHop": str(session.link_local)} if session.link_local else {}),
         "peerCapabilities": [name for name, has_it in abilities.items() if has_it],
     }
 

@@ -49,6 +49,12 @@ def test_only_the_first_session_has_the_restart_bit():
     assert bytes.fromhex("4006 4078 00010180") in establish(peer, peer.on_deadline(now=1), WITH_N)
 
 
+def test_without_graceful_restart_the_capability_has_no_family_flag_or_time():
+    peer = node()
+    assert bytes.fromhex("4002 0000 41") in establish(peer, peer.start(now=0), WITH_N)
+    assert not peer.lacks_restart
+
+
 @pytest.mark.rule("C-5")
 @pytest.mark.parametrize(("capability", "expected"), [(WITH_N, "06040178"), (WITHOUT_N, "")])
 def test_a_restart_sends_a_reason_only_if_the_routes_outlast_it(capability, expected):

@@ -63,7 +63,7 @@ address, port, wait_s, delay_s = sys.argv[1], int(sys.argv[2]), *map(float, sys.
 receiver, arrivals = Receiver(), []
 udp = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM)
 route = find_route(BfdPath(address=address))
-with receiver.listen(route, port, handler=lambda data, ttl, at: arrivals.append(at)):
+with receiver.listen(route, port, discriminator=1, handler=lambda *got: arrivals.append(got[-1])):
     for _ in range(3):  # the kernel begins to stamp a moment after it was asked to
         udp.sendto(b"packet", (address, port))
         due = time.monotonic() + min(wait_s, delay_s)

@@ -32,6 +32,8 @@ class BfdPath(msgspec.Struct, frozen=True, kw_only=True):
 
     If so, multihop BFD is accepted even from a directly connected router; BIRD defaults to it.
     """
+    is_graceful_restart: bool = False
+    """Whether the router is asked to keep routes while the speaker restarts; sets the C bit."""
 
 
 class Order(msgspec.Struct, frozen=True, kw_only=True):

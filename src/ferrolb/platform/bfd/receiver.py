@@ -8,19 +8,23 @@ import struct
 import sys
 import time
 from contextlib import contextmanager
+from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ferrolb.platform.bfd.ports import ListenAddress, Ports
-from ferrolb.protocols.bfd import ECHO_PORT
+from ferrolb.protocols.bfd import CONTROL_PORT, ECHO_PORT, your_discriminator_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
     from ferrolb.platform.bfd.sockets import Route
 
-Handler: TypeAlias = "Callable[[bytes, int, float], None]"
-"""Takes a UDP payload, its TTL, and when it arrived."""
+Sender: TypeAlias = "tuple[str, int] | tuple[str, int, int, int]"
+"""The source of a packet, as the socket module gives it."""
+
+Handler: TypeAlias = "Callable[[bytes, Sender, int, float], None]"
+"""Takes a UDP payload, its source, its TTL, and when it arrived."""
 
 MAX_ROUNDS: Final = 512
 """The most packets that one call of `Receiver.read` takes from a socket.
@@ -36,6 +40,30 @@ _TIMESPEC: Final = struct.Struct("ll")
 _ANCILLARY_BYTES: Final = socket.CMSG_SPACE(_TIMESPEC.size) + socket.CMSG_SPACE(4)
 
 
+@dataclass(slots=True)
+class _Listener:
+    """A socket for one of BFD's ports, and the handlers of the sessions that share it."""
+
+    udp: socket.socket
+    port: int
+    by_address: dict[str, Handler] = field(default_factory=dict)
+    by_discriminator: dict[int, Handler] = field(default_factory=dict)
+
+    def handlers_of(self, data: bytes, source: str) -> Iterable[Handler]:
+        """Return the handlers for a packet.
+
+        A router with several addresses may send from any. So the discriminator selects a
+        single-hop session (RFC 5880 section 6.3), whose TTL check confines senders to the link.
+        An echo packet has no field for that, so each session decides about an unknown source.
+        """
+        handler = self.by_address.get(source)
+        if self.port == CONTROL_PORT:
+            handler = self.by_discriminator.get(your_discriminator_of(data), handler)
+        if handler is not None:
+            return (handler,)
+        return self.by_address.values() if self.port == ECHO_PORT else ()
+
+
 class Receiver:
     """Reads all sockets and dispatches packets. Sessions with one local address share a socket."""
 
@@ -43,10 +71,9 @@ class Receiver:
         self.ports = Ports()
         self._poll = select.epoll()
         self._readers: dict[int, Callable[[], None]] = {}
-        # the handlers are by the sender's address
         self._urgent = select.epoll()
         self._max_age_s = 0.0
-        self._listeners: dict[ListenAddress, tuple[socket.socket, dict[str, Handler]]] = {}
+        self._listeners: dict[ListenAddress, _Listener] = {}
 
     def watch(
         self, sock: socket.socket, read: Callable[[], None], *, is_urgent: bool = False
@@ -62,26 +89,31 @@ class Receiver:
             self._urgent.register(sock, select.EPOLLIN)
 
     @contextmanager
-    def listen(self, route: Route, port: int, *, handler: Handler) -> Iterator[None]:
-        """Within this context, pass the BFD peer's packets for a UDP port to `handler`.
+    def listen(
+        self, route: Route, port: int, *, discriminator: int, handler: Handler
+    ) -> Iterator[None]:
+        """Within this context, pass a BFD session's packets for a UDP port to `handler`.
 
         Raises:
             OSError: the port is not available.
         """
         key = ListenAddress(route.local, route.device_index, port)
         if key not in self._listeners:
-            self._listeners[key] = udp, _ = self.ports.open(route, port), {}
-            dispatch = partial(self._dispatch, *self._listeners[key])
+            udp = self.ports.open(route, port)
+            self._listeners[key] = _Listener(udp, port)
+            dispatch = partial(self._dispatch, self._listeners[key])
             self.watch(udp, dispatch, is_urgent=port == ECHO_PORT)  # the peer waits for its echo
-        udp, handlers = self._listeners[key]
-        handlers[str(route.peer)] = handler
+        listener = self._listeners[key]
+        listener.by_address[str(route.peer)] = handler
+        listener.by_discriminator[discriminator] = handler
         try:
             yield
         finally:
-            del handlers[str(route.peer)]
-            if not handlers:
+            del listener.by_address[str(route.peer)]
+            listener.by_discriminator.pop(discriminator, None)
+            if not listener.by_address:
                 del self._listeners[key]
-                udp.close()
+                listener.udp.close()
 
     def read(self, *, wait_s: float, delay_s: float = 0.0) -> None:
         """Wait up to `wait_s` for a packet, then read the queued packets of all sockets.
@@ -101,14 +133,16 @@ class Receiver:
                 self._readers[descriptor]()
             wait_s = 0
 
-    def _dispatch(self, udp: socket.socket, handlers: dict[str, Handler]) -> None:
+    def _dispatch(self, listener: _Listener) -> None:
         try:
-            data, ancillary, _, sender = udp.recvmsg(MAX_PACKET_BYTES, _ANCILLARY_BYTES)
+            data, ancillary, _, sender = listener.udp.recvmsg(MAX_PACKET_BYTES, _ANCILLARY_BYTES)
         except OSError:  # such as a wrong checksum
             return
-        if len(ancillary) == 2 and (handler := handlers.get(sender[0])) is not None:
+        if len(ancillary) != 2:
+            return
+        for handler in listener.handlers_of(data, sender[0]):
             (_, _, stamp), (_, _, ttl) = ancillary
             seconds, ns = _TIMESPEC.unpack(stamp)
             # the kernel stamps by the wall clock, which can be set
             age_s = min(max((time.time_ns() - ns) / 1e9 - seconds, 0), self._max_age_s)
-            handler(data, int.from_bytes(ttl, sys.byteorder), time.monotonic() - age_s)
+            handler(data, sender, int.from_bytes(ttl, sys.byteorder), time.monotonic() - age_s)

@@ -16,7 +16,12 @@ from ferrolb.protocols.bfd.constants import (
     control_port,
 )
 from ferrolb.protocols.bfd.echo import encode_echo
-from ferrolb.protocols.bfd.packet import BfdError, decode_control, encode_control
+from ferrolb.protocols.bfd.packet import (
+    BfdError,
+    decode_control,
+    encode_control,
+    your_discriminator_of,
+)
 from ferrolb.protocols.bfd.ports import RESERVED_S, PortHistory
 from ferrolb.protocols.bfd.session import Session
 from ferrolb.protocols.bfd.settings import Settings, settings_of
@@ -38,4 +43,5 @@ __all__ = [
     "encode_control",
     "encode_echo",
     "settings_of",
+    "your_discriminator_of",
 ]

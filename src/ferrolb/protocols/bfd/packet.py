@@ -10,9 +10,11 @@ from ferrolb.protocols.bfd.constants import State
 from ferrolb.protocols.codec import WireError
 
 _LAYOUT: Final = struct.Struct("!BBBBIIIII")
+_YOUR_DISCRIMINATOR: Final = slice(8, 12)
 _VERSION: Final = 1
 _POLL: Final = 0x20
 _FINAL: Final = 0x10
+_INDEPENDENT: Final = 0x08
 _AUTHENTICATED: Final = 0x04
 _DEMAND: Final = 0x02
 _MULTIPOINT: Final = 0x01
@@ -30,11 +32,7 @@ class BfdError(WireError):
 
 
 class ControlPacket(NamedTuple):
-    """A BFD control packet.
-
-    The Control Plane Independent (C) bit has no field. Ours is always clear, as our BFD stops with
-    the speaker. The peer's does not matter, as we use none of its routes.
-    """
+    """A BFD control packet."""
 
     state: State
     diagnostic: int
@@ -47,11 +45,14 @@ class ControlPacket(NamedTuple):
     is_poll: bool = False
     is_final: bool = False
     is_demand: bool = False
+    is_independent: bool = False
+    """The Control Plane Independent (C) bit. The peer's is ignored, as are its routes."""
 
 
 def encode_control(packet: ControlPacket) -> bytes:
     """Encode a BFD control packet as a UDP payload."""
     flags = _POLL * packet.is_poll | _FINAL * packet.is_final | _DEMAND * packet.is_demand
+    flags |= _INDEPENDENT * packet.is_independent
     return _LAYOUT.pack(
         _VERSION << _VERSION_SHIFT | packet.diagnostic,
         packet.state << _STATE_SHIFT | flags,
@@ -63,6 +64,11 @@ def encode_control(packet: ControlPacket) -> bytes:
         packet.required_min_rx_us,
         packet.required_min_echo_rx_us,
     )
+
+
+def your_discriminator_of(data: bytes) -> int:
+    """Return the field that selects a control packet's session, without checking the packet."""
+    return int.from_bytes(data[_YOUR_DISCRIMINATOR])
 
 
 @lru_cache(maxsize=_CACHED)
@@ -102,4 +108,5 @@ def decode_control(data: bytes) -> ControlPacket:
         is_poll=bool(flags & _POLL),
         is_final=bool(flags & _FINAL),
         is_demand=bool(flags & _DEMAND),
+        is_independent=bool(flags & _INDEPENDENT),
     )

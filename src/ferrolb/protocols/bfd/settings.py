@@ -26,9 +26,17 @@ class Settings:
     minimum_ttl: int
     is_echo: bool
     is_passive: bool
+    is_independent: bool = False
+    """Whether to set the C bit, so that the peer takes a failure for a loss of forwarding.
+
+    Without it, the peer may take a failure for a graceful restart, and keep a dead node's routes
+    (RFC 5882 section 4.3.2). A speaker that restarts sends AdminDown, which is no failure.
+    """
 
 
-def settings_of(profile: BfdProfile, *, is_multihop: bool) -> Settings:
+def settings_of(
+    profile: BfdProfile, *, is_multihop: bool, is_independent: bool = False
+) -> Settings:
     """Convert a BFDProfile to the settings of one session, with MetalLB's defaults.
 
     Echo mode applies only to single-hop sessions, and `minimumTtl` only to multihop ones. Without
@@ -44,4 +52,5 @@ def settings_of(profile: BfdProfile, *, is_multihop: bool) -> Settings:
         minimum_ttl=(profile.minimum_ttl or 1) if is_multihop else TTL,
         is_echo=profile.is_echo and not is_multihop,
         is_passive=profile.is_passive,
+        is_independent=is_independent,
     )

@@ -220,6 +220,7 @@ def _path_of(router: Router) -> BfdPath:
         source_address=str(peer.source_address or ""),
         is_multihop=peer.is_ebgp_multihop,
         is_internal=peer.is_internal,
+        is_graceful_restart=peer.is_graceful_restart,
     )
 
 

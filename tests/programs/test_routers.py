@@ -24,6 +24,7 @@ from tests.programs.objects import (
     FRR_K8S,
     IP,
     MAINTENANCE,
+    NO_GOSSIP,
     NO_PROBES,
     PEER,
     ROUTES,
@@ -37,11 +38,12 @@ from tests.programs.objects import (
     spec,
 )
 
-from ferrolb.platform.net import ForeignSocket
+from ferrolb.platform.net import KUBELET_PORT, ForeignSocket
 from ferrolb.protocols.bgp import Cease
 
 CONNECT_S = 10
 GRACEFUL = spec(PEER, enableGracefulRestart=True)
+NO_GRACE = flags("gossip", restart_grace_s=0)
 GRACEFUL_SHUTDOWN = "65535:0"
 
 
@@ -96,6 +98,65 @@ async def test_a_restarting_speaker_leaves_its_routes_with_the_router():
         await cluster.stop("n1")
         assert cluster.router.ceases == [("n1", Cease.ADMINISTRATIVE_RESET)]
         assert [route.communities for route in session.routes.values()] == [frozenset()]
+
+
+@pytest.mark.parametrize(
+    "mode",
+    [{}, NO_GRACE, NO_GOSSIP],
+    ids=["usual", "no grace", "no gossip"],
+)
+@in_virtual_time
+async def test_a_speaker_that_stops_after_its_kubelet_withdraws_its_routes(mode):
+    async with running(SPEAKERS, BGP, GRACEFUL, mode) as cluster:
+        cluster["n1"].ports.remove(KUBELET_PORT)
+        await cluster.stop("n1")
+        await cluster.stop("n2")
+        assert cluster.router.next_hops(f"{IP}/32") == {"n2"}
+
+
+@in_virtual_time
+async def test_a_kubelet_that_has_just_returned_keeps_the_routes():
+    async with running(ONE_SPEAKER, BGP, GRACEFUL) as cluster:
+        cluster["n1"].ports.remove(KUBELET_PORT)
+        await asyncio.sleep(REPORT_S)
+        cluster["n1"].ports.add(KUBELET_PORT)
+        await cluster.stop("n1")
+        assert cluster.router.next_hops(f"{IP}/32") == {"n1"}
+
+
+@in_virtual_time
+async def test_a_kubelets_port_that_has_never_accepted_keeps_the_routes():
+    async with running(ONE_SPEAKER, BGP, GRACEFUL, for_s=0) as cluster:
+        cluster["n1"].ports.remove(KUBELET_PORT)
+        await asyncio.sleep(REPORT_S)
+        await cluster.stop("n1")
+        assert cluster.router.next_hops(f"{IP}/32") == {"n1"}
+
+
+@pytest.mark.parametrize(("given", "kept"), [(GRACEFUL, {"n1"}), ({}, set())])
+@in_virtual_time
+async def test_a_silent_kubelet_changes_nothing(given, kept, monkeypatch):
+    async def stay_silent(*_):
+        await asyncio.sleep(0.3)
+
+    async with running(ONE_SPEAKER, BGP, given) as cluster:
+        cluster["n1"].ports.remove(KUBELET_PORT)
+        await asyncio.sleep(REPORT_S)
+        monkeypatch.setattr("ferrolb.speaker.members.node_checks.is_listening", stay_silent)
+        cluster.stop("n1")
+        await asyncio.sleep(0.6)
+        assert not cluster.router.sessions
+        assert cluster.router.next_hops(f"{IP}/32") == kept
+
+
+@in_virtual_time
+async def test_a_shared_address_does_not_wait_for_a_node_that_shuts_down():
+    async with running(
+        SPEAKERS, SHARERS, BGP, GRACEFUL, pods("n1", of="www"), NO_PROBES
+    ) as cluster:
+        cluster["n1"].ports.remove(KUBELET_PORT)
+        await cluster.stop("n1")
+        assert (await cluster.after(AT_ONCE_S)).next_hops == ["n2"]
 
 
 @in_virtual_time

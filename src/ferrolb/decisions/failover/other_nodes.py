@@ -110,6 +110,11 @@ class OtherNodes:
         """Return whether a node keeps addresses although its speaker has exited."""
         return node in self._ctx.owners and node in self._speakers.restarting(now=self._ctx.now)
 
+    def is_shutting_down(self, node: NodeName) -> bool:
+        """Return whether a node's speaker has reported that its kubelet has stopped."""
+        facts = self._replica.facts.get(node)
+        return facts is not None and facts.is_shutting_down
+
     def on_ended(self, node: NodeName, *, said_goodbye: bool = False, now: float) -> None:
         """Record that a node's speaker has exited: it left the gossip, or its sockets closed."""
         if said_goodbye:

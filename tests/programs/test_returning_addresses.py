@@ -1,6 +1,6 @@
 """When a layer-2 address returns to the highest-ranked node, also among older speakers."""
 
-from itertools import pairwise, permutations
+from itertools import groupby, pairwise, permutations
 from random import Random
 
 import pytest
@@ -94,6 +94,49 @@ async def test_the_rules_of_0_10_hold_until_its_last_speaker_stops(order):
         for name in order[:-1]:
             assert all(owners == ["n2"] for owners in await restart(cluster, name, NEW))
         assert (await restart(cluster, order[-1], NEW))[-1] == ["n1"]
+
+
+@pytest.mark.parametrize("order", list(permutations(NODES)), ids="-".join)
+@in_virtual_time
+async def test_an_upgrade_moves_an_address_straight_to_the_best_node(order):
+    async with running(NODES, *THREE, pods("n3")) as cluster:
+        for name in NODES:
+            await restart(cluster, name, V0_10)
+        assert await owners_after(cluster, pods(*NODES)) == ["n3"]
+        seen = [owners for name in order for owners in await restart(cluster, name, NEW)]
+        assert [owners for owners, _ in groupby(seen)] == [["n3"], ["n1"]]
+
+
+@pytest.mark.parametrize(("absent", "pods_at", "wait_s"), [("n1", NODES, 60), ("n4", NODES[1:], 0)])
+@in_virtual_time
+async def test_a_failback_waits_only_for_a_better_nodes_speaker(absent, pods_at, wait_s):
+    async with running([*NODES, "n4"], *THREE, node("n4"), pods("n3")) as cluster:
+        await cluster.stop(absent)
+        assert await owners_after(cluster, pods(*pods_at)) == ["n3" if wait_s else "n2"]
+        assert (await cluster.after(wait_s)).owners == ["n2"]
+
+
+@pytest.mark.parametrize("sees_the_pod", [False, True])
+@in_virtual_time
+async def test_a_returning_pod_is_served_while_the_owner_lacks_the_api_server(sees_the_pod):
+    async with running(NODES, node("n3")) as cluster:
+        assert await owners_after(cluster, pods()) == []
+        if sees_the_pod:
+            assert await owners_after(cluster, pods("n2")) == ["n1"]
+        cluster["n1"].api.cut()
+        assert await owners_after(cluster, {}, pods("n2")) == ["n1" if sees_the_pod else "n2"]
+
+
+@in_virtual_time
+async def test_an_owner_that_has_the_api_server_again_serves_a_returning_pod_itself():
+    async with running(NODES, node("n3")) as cluster:
+        assert await owners_after(cluster, pods()) == []
+        cluster["n1"].api.cut()
+        await cluster.after(REPORT_S)
+        cluster["n1"].api.mend()
+        await cluster.after(VERDICT_S)
+        cluster.change(pods("n2"))
+        assert (await cluster.after(1)).owners == ["n1"]
 
 
 @pytest.mark.parametrize("seed", range(4))

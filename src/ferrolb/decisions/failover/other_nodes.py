@@ -133,7 +133,7 @@ class OtherNodes:
         All speakers are told, because the node's successor may not be among those that probe it.
         """
         report = Stopped(node, fails_probes=True)
-        if self._speakers.on_stopped(report):
+        if self._speakers.on_stopped(report, now=now):
             self._replica.tell_all((report,), now=now)
             self._pending.decide_again(self._dependencies.users(Owner(node)))
 

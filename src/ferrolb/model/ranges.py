@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass
+from heapq import nlargest
 from ipaddress import IPv4Address, IPv6Address
-from itertools import groupby, zip_longest
+from itertools import chain, groupby, zip_longest
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -49,6 +50,14 @@ class AddressRanges:
         """Return a range for each of a few addresses."""
         numbers = sorted(set(map(_number, addresses)))[:MAX_RANGES]
         return AddressRanges(tuple(bound for number in numbers for bound in (number, number + 1)))
+
+    @staticmethod
+    def covering(addresses: Iterable[IPAddress], *, ranges: int) -> AddressRanges:
+        """Return at most so many ranges with all these addresses, and as few others as possible."""
+        bounds = _join((number, number + 1) for number in map(_number, addresses)).bounds
+        gaps = zip(bounds[1::2], bounds[2::2], strict=False)
+        widest = nlargest(ranges - 1, gaps, key=lambda gap: gap[1] - gap[0])
+        return AddressRanges((*bounds[:1], *chain.from_iterable(sorted(widest)), *bounds[-1:]))
 
     @staticmethod
     def of_prefixes(prefixes: Iterable[IPNetwork]) -> AddressRanges:

@@ -5,10 +5,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from ferrolb.decisions.announce import RECONNECTING_S
 from ferrolb.decisions.election import MARK, PROTOCOL, Report, with_report
 from ferrolb.platform.telemetry import new_registry
-from ferrolb.speaker.facts.without_api import SpeakersWithoutApi
+from ferrolb.speaker.facts.without_api import RECONNECTING_S, SpeakersWithoutApi
 
 WELL = with_report(MARK, Report(protocol=PROTOCOL))
 CUT_OFF = with_report(MARK, Report(protocol=PROTOCOL, has_api=False))

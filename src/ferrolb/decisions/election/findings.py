@@ -109,7 +109,7 @@ def read_findings(metadata: bytes) -> Findings:
 
 
 def _fault_text(fault: Fault) -> str:
-    ranges = _ranges_text(fault.addresses)
+    ranges = ranges_text(fault.addresses)
     segments = ",".join(sorted(fault.segments))
     return f"{fault.stage}:{fault.cause}:{fault.interface}:{ranges}:{segments}"
 
@@ -117,7 +117,7 @@ def _fault_text(fault: Fault) -> str:
 def _read_fault(text: str) -> Fault:
     stage, cause, interface, ranges, segments = text.split(":")
     known = frozenset(filter(None, segments.split(",")))
-    return Fault(FaultStage(stage), FaultCause(cause), interface, _read_ranges(ranges), known)
+    return Fault(FaultStage(stage), FaultCause(cause), interface, read_ranges(ranges), known)
 
 
 def _read_remembered(text: str) -> tuple[str, Fault]:
@@ -126,12 +126,12 @@ def _read_remembered(text: str) -> tuple[str, Fault]:
 
 
 def _results_text(results: ProbeResults) -> str:
-    return f"{results.node_id}:{_ranges_text(results.failed)}:{_ranges_text(results.served)}"
+    return f"{results.node_id}:{ranges_text(results.failed)}:{ranges_text(results.served)}"
 
 
 def _read_results(text: str) -> ProbeResults:
     node, failed, served = text.split(":")
-    return ProbeResults(node, _read_ranges(failed), _read_ranges(served))
+    return ProbeResults(node, read_ranges(failed), read_ranges(served))
 
 
 def _read_host(text: str) -> SegmentHost:
@@ -139,11 +139,13 @@ def _read_host(text: str) -> SegmentHost:
     return SegmentHost(beside, ip)
 
 
-def _ranges_text(ranges: AddressRanges) -> str:
+def ranges_text(ranges: AddressRanges) -> str:
+    """Return address ranges as part of a word."""
     return ".".join(f"{bound - before:x}" for before, bound in pairwise((0, *ranges.bounds)))
 
 
-def _read_ranges(text: str) -> AddressRanges:
+def read_ranges(text: str) -> AddressRanges:
+    """Return the ranges that `ranges_text` describes, or raise ValueError."""
     distances = [int(word, 16) for word in text.split(".") if word]
     if not all(0 <= distance < _DISTANCE_LIMIT for distance in distances):
         raise ValueError("a range is out of bounds")

@@ -7,7 +7,6 @@ from tests.support.builders import make_key, make_pool, make_pools, make_service
 
 from ferrolb.decisions.announce import (
     Advertise,
-    Restarts,
     RouterLinks,
     Sharers,
     View,
@@ -122,17 +121,6 @@ def test_routes_stay_with_an_unready_pod_if_its_node_serves_the_others(mail, web
 def test_no_route_joins_one_that_graceful_restart_keeps(is_graceful, nodes):
     bgp = replace(BGP, peers=(replace(BGP.peers[0], is_graceful_restart=is_graceful),))
     assert Cluster("4", "*").next_hops(bgp=bgp, restarting=frozenset("4"))[1] == nodes
-
-
-def test_a_speaker_that_left_is_awaited_until_it_has_a_session_or_its_time_is_over():
-    restarts = Restarts()
-    up = frozenset({"session"})
-    restarts.on_sessions(dict.fromkeys("123", up), failed=(), until=10)
-    restarts.on_sessions({}, failed={"1"}, until=20)
-    assert restarts.awaited(now=11) == {"2": 20, "3": 20}
-    restarts.on_sessions({"2": up, "3": frozenset()}, failed={"1"}, until=25)
-    assert restarts.awaited(now=19) == {"3": 20}
-    assert restarts.awaited(now=20) == {}
 
 
 def test_a_dual_stack_service_ties_its_two_addresses_together():

@@ -28,6 +28,10 @@ async def explain_peer(cluster, name="r"):
     return await Explainer(survey(cluster)).peer(name)
 
 
+async def explain_node(cluster, name):
+    return await Explainer(survey(cluster)).node(name)
+
+
 async def status(cluster, **options):
     return await ask_status(survey(cluster), **options)
 

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 from tests.fakes.memory_router import LINK_LOCAL, Router
-from tests.programs.asking import containers, explain, status, text_of
+from tests.programs.asking import containers, explain, explain_node, status, text_of
 from tests.programs.cluster import ALL, HOLD_S, in_virtual_time, prepared, running
 from tests.programs.objects import (
     BGP,
@@ -86,6 +86,7 @@ async def test_an_interface_that_cannot_answer_ndp_is_named(without):
         overview = await status(cluster)
         assert overview.details["failover"]["p"]["notServing"] == [*without]
         assert ("link-local" in overview.verdict) is bool(without)
+        assert ((await explain_node(cluster, "n2")).code == "noNdp") is ("n2" in without)
 
 
 @pytest.mark.parametrize("names", [["eth1", "eth2"], []])

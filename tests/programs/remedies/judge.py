@@ -10,6 +10,7 @@ from tests.programs.cluster import ALL, HOLD_S, running
 from tests.programs.objects import locate
 from tests.programs.remedies import shell
 from tests.programs.remedies.layouts import NAMED, NEW, NODES, PINNED, Layout
+from tests.programs.remedies.racks import PEER_FOR_EACH_RACK, put_into_racks
 
 from ferrolb.model import ServiceKey
 
@@ -23,6 +24,7 @@ class Fate(NamedTuple):
     ips: frozenset[str]
     pool: str | None
     answers: bool
+    next_hops: frozenset[str] = frozenset()
 
 
 async def follow_remedies(seed):
@@ -30,7 +32,9 @@ async def follow_remedies(seed):
     layout = Layout(seed)
     codes = []
     has_gossip = layout.start.get("Flags speaker", {}).get("gossip", True)
-    async with running(ALL, layout.start, containers(has_gossip=has_gossip), for_s=1) as cluster:
+    async with running(ALL, layout.start, containers(has_gossip=has_gossip), for_s=0) as cluster:
+        put_into_racks(cluster, **layout.asns)
+        await asyncio.sleep(1)
         cluster.change({key: each for key, each in layout.mistake.items() if key != NEW})
         await asyncio.sleep(1)
         cluster.change({NEW: layout.mistake[NEW]})
@@ -56,6 +60,12 @@ async def follow_remedies(seed):
                 faults.append("the cause is still the same")
             assert not faults, "\n".join([story, *faults, f"{before=}", f"{after=}"])
             answer = next_answer
+        if "new rack" in layout.name and "create a second BGPPeer" in "".join(answer.do):
+            codes.append(str(answer.code))
+            cluster.change(PEER_FOR_EACH_RACK)
+            await asyncio.sleep(HOLD_S)
+            assert cluster.router.sessions.keys() == {*NODES}
+            assert (await fates(cluster))[_KEY].answers
     return codes
 
 
@@ -64,18 +74,20 @@ async def fates(cluster):
     services = cluster.server.objects["services"]
     held = {key: _addresses(service) for key, service in services.items()}
     ips = {ip for own in held.values() for ip in own}
-    drawing = {ip: cluster.router.next_hops(f"{ip}/32") for ip in ips}
+    routes = {ip: cluster.router.next_hops(f"{ip}/32") for ip in ips}
+    drawing = {ip: {*routes[ip]} for ip in ips}
     for line in await sights.answers(cluster.network, ips):
         _, ip, _, node, _ = line.split()
         drawing[ip].add(node)
     found = {}
     for key, service in services.items():
         endpoints = cluster.server.objects["endpointslices"][key]["endpoints"]
-        is_local = service["spec"]["externalTrafficPolicy"] == "Local"
+        is_local = service["spec"].get("externalTrafficPolicy") == "Local"
         serving = {end["nodeName"] for end in endpoints} if is_local else set(NODES)
         answers = bool(held[key]) and all(set() < drawing[ip] <= serving for ip in held[key])
         pool = _annotations(service).get("metallb.io/ip-allocated-from-pool")
-        found[ServiceKey(*key)] = Fate(held[key], pool, answers)
+        next_hops = frozenset().union(*(routes[ip] for ip in held[key]))
+        found[ServiceKey(*key)] = Fate(held[key], pool, answers, next_hops)
     return found
 
 
@@ -117,6 +129,8 @@ def _untold_harm(lines, before, after):
         is_outage_named = is_named and re.search("cuts off|deletes|takes the address", price)
         if was.answers and not now.answers and not is_outage_named:
             yield f"{key} no longer answers"
+        if was.answers and not price and (lost := was.next_hops - now.next_hops):
+            yield f"{key} has lost its route through {sorted(lost)}"
 
 
 def _untold_networks(lines, before, after, asked):

@@ -20,6 +20,7 @@ from tests.programs.objects import (
     pods,
     spec,
 )
+from tests.programs.remedies.racks import PEER_FOR_EACH_RACK, SECOND_ASN, SECOND_PEER, only
 
 from ferrolb.model import EXCLUDE_LABEL
 
@@ -36,7 +37,9 @@ _NOT_PRIVATE = [{"matchExpressions": [{"key": "private", "operator": "DoesNotExi
 class Layout:
     """The pool `p` has a few addresses, and often the pool `public` is closed beside it.
 
-    `start` has the holders, and `mistake` the patch that is applied once they work.
+    `start` has the holders, and `mistake` the patch that is applied once they work. With BGP, the
+    router of n2 often has another AS than that of n1. Each then has its BGPPeer, unless the rack
+    is new.
     """
 
     def __init__(self, seed):
@@ -47,6 +50,8 @@ class Layout:
         self.is_routed = name.startswith("peer") or (
             not name.startswith("layer 2") and random.random() < 0.25
         )
+        has_racks = "rack" in name or (self.is_routed and Random(f"racks {seed}").random() < 0.4)
+        self.asns = {"n2": SECOND_ASN} if has_racks else {}
         is_off_link = self.is_routed and name != "peer in the subnet"
         self.net = "10.1" if is_off_link else "10.0"
         is_closed = name in _CLOSING
@@ -65,6 +70,7 @@ class Layout:
             {WEB: None, "EndpointSlice default/web": None, "Namespace team": {}},
             _GOSSIP if random.random() < (0.85 if is_crowded else 0.15) else NO_GOSSIP,
             BGP if self.is_routed else {},
+            PEER_FOR_EACH_RACK if has_racks and "new rack" not in name else {},
             *(labelled(f"Node {node}", "kubernetes.io/hostname", node) for node in NODES),
             spec(POOL, addresses=[f"{self.address(0)}-{self.address(size - 1)}"]),
             self._public_pool() if self.has_public else {},
@@ -164,10 +170,13 @@ def _with_rule(name, value):
 
 
 def _local_on_other_node(layout):
-    only_n1 = [{"matchLabels": {"kubernetes.io/hostname": "n1"}}]
     key = layout.random.choice(("", "k"))
     new = layout.new(is_local=True, app="new", homes=("n2",), key=key)
-    return new, spec(layout.advertisement, nodeSelectors=only_n1)
+    return new, spec(layout.advertisement, nodeSelectors=only("n1"))
+
+
+def _in_second_rack(layout):
+    return layout.new(is_local=True, app="new", homes=("n2",))
 
 
 def _local_apart(layout):
@@ -253,4 +262,14 @@ MISTAKES = {
     "peer of no node": lambda it: (it.new(), spec(PEER, nodeSelectors=SELECTED)),
     "peer with another AS": lambda it: (it.new(), spec(PEER, peerASN=64999)),
     "taken by Pods on another node": _local_apart,
+    "peer of all nodes and a new rack": lambda it: (it.new(),),
+    "peer of all nodes and Pods in a new rack": lambda it: (_in_second_rack(it),),
+    "peer of a rack with another AS": lambda it: (
+        _in_second_rack(it),
+        spec(SECOND_PEER, peerASN=64999),
+    ),
+    "peer of a rack without nodes": lambda it: (
+        _in_second_rack(it),
+        spec(SECOND_PEER, nodeSelectors=SELECTED),
+    ),
 }

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from tests.support.cluster import node
 from tests.unit.cli.test_plan import PEER, ROUTED, THEN, Saved
 
 from ferrolb.decisions.config import SessionFacts
@@ -87,3 +88,39 @@ def test_an_invalid_edit_is_said_to_keep_the_last_valid_version(saved):
     assert kept in str(answer(saved, peer(holdTime="1s")))
     new = peer(holdTime="1s") | {"metadata": PEER["metadata"] | {"name": "new"}}
     assert kept not in str(answer(saved, new))
+
+
+@pytest.mark.parametrize(
+    ("source", "lacking"), [("10.0.0.1", "n2"), ("10.0.0.21", "n2"), ("10.0.0.9", "n1, n2")]
+)
+def test_a_node_has_no_session_from_an_address_that_it_lacks(saved, source, lacking):
+    saved.report("n1", addresses=("10.0.0.1", "10.0.0.21"))
+    saved.report("n2", addresses=("10.0.0.2",))
+    found = answer(saved, peer(sourceAddress=source))
+    assert found["severity"] == "error"
+    assert f"{source} is not an address of {lacking};" in str(found)
+    assert {*found["changes"][0]["then"]["bgp"]} == {"n1", "n2"}.difference(lacking.split(", "))
+
+
+def test_a_source_for_its_own_node_is_fine(saved):
+    saved.objects.append(node("n1", rack="a"))
+    saved.report("n1", addresses=("10.0.0.21",))
+    own = peer(sourceAddress="10.0.0.21", nodeSelectors=[{"matchLabels": {"rack": "a"}}])
+    found = answer(saved, own)
+    assert "is not an address" not in str(found)
+    assert [*found["changes"][0]["then"]["bgp"]] == ["n1"]
+
+
+def test_without_reports_only_the_address_of_a_node_is_known(saved):
+    addresses = [{"type": "InternalIP", "address": "10.0.0.1"}]
+    saved.objects.append(node("n1") | {"status": {"addresses": addresses}})
+    assert answer(saved, peer(sourceAddress="10.0.0.1"))["code"] == "sourceAddressMissing"
+    found = answer(saved, peer(sourceAddress="10.0.0.21"))
+    assert "whether the sourceAddress 10.0.0.21 is on n1, n2" in found["unknown"]
+    assert found["changes"] == []
+
+
+def test_frr_k8s_connects_without_the_source(saved):
+    for name in ("n1", "n2"):
+        saved.report(name, addresses=("10.0.0.7",), is_frr_k8s=True)
+    assert answer(saved, peer(sourceAddress="10.0.0.1"))["changes"] == []

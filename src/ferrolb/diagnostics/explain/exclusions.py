@@ -23,12 +23,12 @@ from ferrolb.diagnostics.explain.catalogue import (
 from ferrolb.diagnostics.explain.configuration import advertisements_for
 from ferrolb.diagnostics.explain.edits import Edit, offer
 from ferrolb.diagnostics.explain.finding import by_nodes
+from ferrolb.diagnostics.explain.more_nodes import add_nodes, add_suited_nodes, would_draw_traffic
 from ferrolb.diagnostics.explain.programs import speaker_problem
 from ferrolb.diagnostics.report import command, name_some
 from ferrolb.model import (
     EXCLUDE_LABEL,
     Endpoints,
-    Json,
     LabelSelector,
     NodeName,
     ObjectRef,
@@ -41,8 +41,6 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ferrolb.diagnostics.snapshot import Decisions, Snapshot
-
-_HOSTNAME: Final = "kubernetes.io/hostname"
 
 _FAULTS: Final = (
     of_programs.SPEAKER_STOPPED.code,
@@ -87,13 +85,7 @@ def not_selected(
     entry: Entry = of_nodes.NOT_SELECTED,
 ) -> Finding:
     """Return the finding that nodeSelectors leave out nodes, with a command that adds them."""
-    known = decisions.snapshot.nodes
-    hosts = [known[node].labels.get(_HOSTNAME, "") if node in known else "" for node in nodes]
-    selector: Json = {
-        "matchExpressions": [{"key": _HOSTNAME, "operator": "In", "values": [*hosts]}]
-    }
-    fix = kubectl.append(ref, "nodeSelectors", selector) if all(hosts) else ""
-    return entry(node=list(nodes), ref=ref, fix=fix)
+    return entry(node=list(nodes), ref=ref, fix=add_nodes(decisions, ref, nodes))
 
 
 def endpoint_obstacle(decisions: Decisions, service: Service, node: NodeName) -> Finding:
@@ -185,19 +177,20 @@ def _extend_to_nodes(
     """Extend a finding on why one node may not announce, so that its fix covers all `nodes`.
 
     If a label or selector rules out every node, that cannot be intended, so the suggested fix
-    carries no warning about side effects.
+    carries a warning only if it also affects other pools or routers.
     """
     if found.entry is of_nodes.EXCLUDED:
-        return excluded_by_label(
-            decisions, nodes, of_nodes.ALL_EXCLUDED if is_only_cause else of_nodes.EXCLUDED
-        )
+        is_harmless = is_only_cause and not would_draw_traffic(decisions, nodes)
+        entry = of_nodes.ALL_EXCLUDED if is_harmless else of_nodes.EXCLUDED
+        return excluded_by_label(decisions, nodes, entry)
     if found.entry not in _IF_NONE_IS_SELECTED:
         return found
     ref = cast("ObjectRef", found.values["ref"])
     if _selects_a_node(decisions, ref):
         return not_selected(decisions, nodes, ref, found.entry)
     speakers = sorted(decisions.running_speakers) or nodes
-    return not_selected(decisions, speakers, ref, _IF_NONE_IS_SELECTED[found.entry])
+    fix = add_suited_nodes(decisions, ref, speakers)
+    return _IF_NONE_IS_SELECTED[found.entry](node=speakers, ref=ref, fix=fix)
 
 
 def _selects_a_node(decisions: Decisions, ref: ObjectRef) -> bool:

@@ -9,6 +9,7 @@ from ferrolb.decisions.election import read_report
 from ferrolb.decisions.failover import VIRTUAL_FAILOVER_S
 from ferrolb.diagnostics.explain.catalogue import of_failover
 from ferrolb.diagnostics.explain.finding import time_of
+from ferrolb.diagnostics.explain.remedy import Remedy
 from ferrolb.diagnostics.explain.settings import set_failover_time
 from ferrolb.diagnostics.report import Cause, Severity
 from ferrolb.model import NodeName
@@ -64,10 +65,20 @@ def _move_finding(decisions: Decisions, move: NeedlessMoveFacts) -> Finding:
     source = facts.gossip.failover_time_source if facts and facts.gossip else ""
     advised = f"{ceil(max(VIRTUAL_FAILOVER_S, _MARGIN * move.silent_s))}s"
     has_flag = "--failover-time" in source
+    fix = Remedy((set_failover_time(decisions.snapshot, node, advised, has_flag=has_flag),))
     return of_failover.NEEDLESS_FAILOVER(
         node=node,
         silent_s=f"{move.silent_s:g}",
         failover_s=f"{move.failover_s:g}",
         time=time_of(move.at),
-        fix=set_failover_time(decisions.snapshot, node, advised, has_flag=has_flag),
+        fix=fix.costing(_price_of_rollout(decisions)),
     )
+
+
+def _price_of_rollout(decisions: Decisions) -> str:
+    """Return what a restart of the speakers costs. Layer 2 addresses stay meanwhile."""
+    bgp = decisions.any_bgp if decisions.view.routed_pools else None
+    peers = (*bgp.peers, *bgp.other_peers) if bgp else ()
+    if all(peer.is_graceful_restart for peer in peers):
+        return ""
+    return "restarts the speakers, and each withdraws its BGP routes meanwhile"

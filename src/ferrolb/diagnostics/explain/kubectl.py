@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.report import advice, command
 from ferrolb.model import (
     Json,
     JsonObject,
     LabelSelector,
+    NodeName,
     ObjectRef,
     Operator,
     Service,
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ferrolb.diagnostics.snapshot import Snapshot
+
+_HOSTNAME: Final = "kubernetes.io/hostname"
 
 
 def ref_of(service: Service) -> ObjectRef:
@@ -87,6 +90,14 @@ def create(ref: ObjectRef, model: JsonObject) -> str:
         "spec": object_at(model, "spec"),
     }
     return f"{command('printf', '%s', _json(obj))} | kubectl create -f -"
+
+
+def node_selector(snapshot: Snapshot, nodes: Iterable[NodeName]) -> JsonObject | None:
+    """Return an entry of `nodeSelectors` for these nodes; None if one has no host name label."""
+    known = snapshot.nodes
+    hosts = [known[node].labels.get(_HOSTNAME, "") if node in known else "" for node in nodes]
+    requirement: JsonObject = {"key": _HOSTNAME, "operator": "In", "values": [*hosts]}
+    return {"matchExpressions": [requirement]} if hosts and all(hosts) else None
 
 
 def labels_to_add(selectors: Iterable[LabelSelector], labels: Mapping[str, str]) -> dict[str, str]:

@@ -123,5 +123,22 @@ def _problems(decisions: Decisions, name: NodeName) -> Iterator[Finding | None]:
         failed = decisions.view.fitness.failed.get(name, ())
         found = (segment.failed_interface(decisions, name, interface) for interface in failed)
         yield from (each for each in found if each.entry is not of_layer2.SOCKET_NOT_OPENED)
+        names = _named_without_ndp(decisions, name).difference(each.name for each in failed)
+        yield from (of_layer2.NO_NDP(node=name, name=each) for each in sorted(names))
         yield segment.starting(decisions, name)
     yield segment.dropped_echo(decisions, [name])
+
+
+def _named_without_ndp(decisions: Decisions, node: NodeName) -> set[str]:
+    """Return the node's interfaces that cannot answer NDP, and are named for an IPv6 pool."""
+    view = decisions.view
+    facts = decisions.facts.get(node)
+    named = {
+        interface
+        for name, pool in view.pools.pools.items()
+        if any(prefix.version == 6 for prefix in pool.prefixes)
+        for advertisement in view.advertisements_of_pool(name)
+        if node in advertisement.nodes
+        for interface in advertisement.interfaces
+    }
+    return named.intersection(facts.interfaces_without_ndp if facts else ())

@@ -15,7 +15,9 @@ from ferrolb.decisions.config import (
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Entry, Finding, of_answers, of_bgp, of_nodes
 from ferrolb.diagnostics.explain.finding import time_of
+from ferrolb.diagnostics.explain.peer_users import PeerUsers
 from ferrolb.diagnostics.explain.programs import speaker_complaint, speaker_problem
+from ferrolb.diagnostics.explain.remedy import Remedy
 from ferrolb.diagnostics.report import Cause, Severity, name_some
 
 if TYPE_CHECKING:
@@ -34,6 +36,12 @@ _FAILURES: Final = {
     SessionFailure.NOT_REACHED: of_bgp.NOT_REACHED,
     SessionFailure.REJECTED: of_bgp.REJECTED,
 }
+
+
+_OF_SOURCE: Final = (of_bgp.RIVAL_SESSION, of_bgp.REJECTED_FROM_SOURCE, of_bgp.SOURCE_MISSING)
+"""The findings that advise a `sourceAddress`, which only one node can have."""
+
+_CORRECT_AS: Final = "correct peerASN or dynamicASN"
 
 
 def shortfalls(decisions: Decisions, node: NodeName, peer: str = "") -> Iterator[Finding]:
@@ -120,10 +128,13 @@ def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Findin
     if session.is_up:
         return of_answers.SESSION_UP(router=router, since=time_of(session.since))
     entry = _failure_of(session, peer)
+    if entry is of_bgp.NO_SESSION and decisions.peers.has_source(node, peer) is False:
+        entry = of_bgp.SOURCE_MISSING
     if session.loses_echo or (session.flapping and entry is of_bgp.NO_SESSION):
         return _flapping_finding(node, session).rated(Severity.ERROR)
     ref = kubectl.own_ref(snapshot, PEER_KIND, peer.name)
     is_evident = session.router_asn and isinstance(peer.peer_asn, int)
+    users = PeerUsers(decisions, peer, node)
     last = f"{session.message or 'none'}; down since {time_of(session.since)}"
     return entry(
         node=node,
@@ -136,6 +147,8 @@ def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Findin
         peer_asn=peer.peer_asn,
         message=session.message,
         flaw=session.password_flaw,
-        fix=kubectl.patch_spec(ref, {"peerASN": session.router_asn}) if is_evident else "",
+        split=users.only_this_node() if entry in _OF_SOURCE else users.by_failure(),
+        correction=f"set peerASN to {session.router_asn}" if is_evident else _CORRECT_AS,
+        fix=users.change_peer_asn(ref) if is_evident else Remedy(),
         causes=[Cause("last message", last), *_source(decisions, node, session)],
     )

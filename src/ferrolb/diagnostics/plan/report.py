@@ -17,7 +17,7 @@ from ferrolb.diagnostics.explain import Kind, ineffective_annotations
 from ferrolb.diagnostics.plan.connections import Fate, Outlook, outlook
 from ferrolb.diagnostics.plan.effects import Comparison, Effect, EffectCode, Placement
 from ferrolb.diagnostics.plan.secrets import check_secrets
-from ferrolb.diagnostics.plan.sessions import restarts
+from ferrolb.diagnostics.plan.sessions import check_sources, restarts
 from ferrolb.diagnostics.report import (
     MAX_LINES,
     Answer,
@@ -64,6 +64,7 @@ _PROBLEMS: Final = {
     "wrongNamespace": "would be ignored",
     "invalidConfiguration": "would be invalid",
     "configurationRemark": "may not do what you expect",
+    "sourceAddressMissing": "would have no session on some nodes",
     "sessionRestart": "would restart sessions",
     "ruleBroken": "would have a rule that Services break",
     "addressesMissing": "would have fewer addresses than it asks for",
@@ -96,8 +97,10 @@ def answer_plan(
         for restart in restarts(comparison.before, comparison.after)
         if restart.peer not in secrets.invalid_peers
     ]
+    sources = check_sources(comparison.before, comparison.after)
     remarks = (
         *secrets.problems,
+        *sources.problems,
         *(restart.as_cause() for restart in restarted),
         *map(_breach_cause, breaches),
         *_unmet_requests(comparison),
@@ -127,6 +130,7 @@ def answer_plan(
         unknown=(
             *unread,
             *secrets.unknown(),
+            *sources.unknown,
             *change.unknown,
             *_uncertainties(comparison, all_effects),
         ),

@@ -1,4 +1,4 @@
-"""Predicts which BGP sessions a planned change would restart."""
+"""Predicts which BGP sessions a planned change would restart, or make impossible."""
 
 from __future__ import annotations
 
@@ -50,6 +50,50 @@ def restarts(before: Decisions, after: Decisions) -> list[Restart]:
     ]
 
 
+def can_bind(present: Decisions, node: NodeName, peer: BgpPeer) -> bool | None:
+    """Return whether a node can connect from the source that a BGPPeer asks for; None if unknown.
+
+    For frr-k8s, a speaker leaves out a `sourceAddress` that its node does not have.
+    """
+    if peer.source_address is None:
+        return True
+    facts = present.facts.get(node)
+    is_frr_k8s = facts.is_frr_k8s if facts else present.snapshot.installation.bgp_type == "frr-k8s"
+    return is_frr_k8s or present.peers.has_source(node, peer)
+
+
+class Sources(NamedTuple):
+    """What is wrong with the source addresses that a change would newly give to nodes."""
+
+    problems: list[Cause]
+    unknown: list[str]
+
+
+def check_sources(before: Decisions, after: Decisions) -> Sources:
+    """Return the nodes that would get a `sourceAddress` which they do not, or may not, have."""
+    nodes: dict[tuple[str, str, bool | None], list[NodeName]] = {}
+    for node in sorted(after.running_speakers & after.snapshot.nodes.keys()):
+        former = before.bgp(node).peers if node in before.snapshot.nodes else ()
+        known = {(peer.name, peer.source_address) for peer in former}
+        for peer in after.bgp(node).peers:
+            if (peer.name, peer.source_address) not in known:
+                key = peer.name, str(peer.source_address), can_bind(before, node, peer)
+                nodes.setdefault(key, []).append(node)
+    found = Sources([], [])
+    for (name, source, is_possible), own in nodes.items():
+        if is_possible is None:
+            found.unknown.append(f"whether the sourceAddress {source} is on {name_some(own)}")
+        elif not is_possible:
+            text = (
+                f"its sourceAddress {source} is not an address of {name_some(own)}; give each node "
+                "its own BGPPeer, with nodeSelectors"
+            )
+            found.problems.append(
+                Cause(f"{PEER_KIND}/{name}", text, "sourceAddressMissing", severity=Severity.ERROR)
+            )
+    return found
+
+
 def _changed_peers(
     before: Decisions, after: Decisions, node: NodeName
 ) -> Iterator[tuple[BgpPeer, BgpPeer]]:
@@ -59,7 +103,7 @@ def _changed_peers(
     by_name = {peer.name: peer for peer in by_endpoint.values()}
     for old in before.bgp(node).peers:
         new = by_endpoint.get(old.endpoint) or by_name.get(old.name)
-        if new is None or old.name in down:
+        if new is None or old.name in down or can_bind(before, node, new) is False:
             continue
         if replace(new, name=old.name, node_selectors=old.node_selectors) != old:
             yield old, new

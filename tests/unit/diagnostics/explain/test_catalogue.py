@@ -28,7 +28,7 @@ from tests.unit.diagnostics.explain.test_checks import (
 import ferrolb.diagnostics.explain
 from ferrolb.diagnostics.collect.last_errors import error_in
 from ferrolb.diagnostics.explain import CATALOGUE, Connection, catalogue
-from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Harmless, Look, Offer, Run
+from ferrolb.diagnostics.explain.catalogue.entry import ByHand, ForNodes, Harmless, Look, Offer, Run
 from ferrolb.diagnostics.explain.clients import about_clients
 from ferrolb.diagnostics.report import Severity
 from ferrolb.diagnostics.snapshot import Decisions, Snapshot
@@ -48,6 +48,8 @@ def fields_of(step):
     match step:
         case ByHand(what):
             return {"ref"} | fields_of(what)
+        case ForNodes(what):
+            return {"ref", "split"} | fields_of(what)
         case Look():
             return {"fix"}
         case Offer(otherwise) | Run(Harmless(), otherwise):

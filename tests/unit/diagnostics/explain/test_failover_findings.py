@@ -1,6 +1,7 @@
 """What the commands say about dead nodes and needless moves, from files and from an archive."""
 
 import pytest
+from tests.support.routing import bgp_ad, peer_object
 from tests.unit.diagnostics.explain.test_checks import NOON, OURS, facts, obj, pod, run, served  # noqa: F401 - a fixture
 from tests.unit.diagnostics.explain.test_gossip import text_of
 
@@ -71,6 +72,15 @@ def test_a_needless_move_is_a_remark_with_this_installations_remedy(run, words, 
     assert output.status == 0
     assert "n2 was silent for 3.8 s" in text_of(output)
     assert step in output.text
+
+
+@pytest.mark.parametrize("is_graceful", [False, True])
+def test_a_rollout_that_withdraws_routes_is_commented_out(run, is_graceful):  # noqa: F811
+    move = {"node": "n2", "at": NOON, "silentS": 3.8, "failoverS": 3}
+    routed = [bgp_ad(), peer_object(enableGracefulRestart=is_graceful)]
+    output = run([*OURS, *routed, facts(gossip={"port": 7946, "needlessMoves": [move]})], "status")
+    assert "kubectl set env" in output.text
+    assert ("# kubectl set env" in output.text) is not is_graceful
 
 
 @pytest.mark.parametrize(

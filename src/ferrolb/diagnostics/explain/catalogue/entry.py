@@ -53,6 +53,26 @@ class ByHand:
 
 
 @dataclass(frozen=True, slots=True)
+class ForNodes:
+    """Like `ByHand`, for a change that suits only the nodes in the finding's value `split`.
+
+    If other nodes use the object too, the step advises a second object instead.
+    """
+
+    what: str
+
+
+@dataclass(frozen=True, slots=True)
+class Split:
+    """The nodes that an object selects, divided by whether a change suits them."""
+
+    suited: Collection[str]
+    others: Collection[str] = ()
+    named_by: Collection[str] = ()
+    """The BGPAdvertisements that would have to name a second BGPPeer too."""
+
+
+@dataclass(frozen=True, slots=True)
 class Look:
     """A step that prints the commands in the finding's value `fix`, which only read."""
 
@@ -80,10 +100,10 @@ class Run:
 class Offer:
     """Like `Run`, for commands whose price depends on the cluster: `fix` is a `Remedy`."""
 
-    otherwise: str | ByHand = ""
+    otherwise: str | ByHand | ForNodes = ""
 
 
-Step: TypeAlias = str | ByHand | Look | Run | Offer
+Step: TypeAlias = str | ByHand | ForNodes | Look | Run | Offer
 """A step of a finding's remedy: a text of advice, an object to edit, or commands to run.
 
 In a text, the placeholder `{or}` becomes "or " after an earlier step, and is empty otherwise.
@@ -270,9 +290,22 @@ def _fill(template: str, values: Mapping[str, object]) -> str:
     return _Formatter().vformat(template, (), values)
 
 
+def _second_object(ref: ObjectRef, what: str, split: Split) -> tuple[str, ...]:
+    suited, others = name_some(split.suited), name_some(split.others)
+    second = f"for that, create a second {ref.kind} with nodeSelectors"
+    if split.named_by:
+        second += f", add it to the peers of BGPAdvertisement {name_some(split.named_by)}"
+    return (
+        advice(f"{what}, but only for {suited}: this {ref.kind} also serves {others}"),
+        kubectl.edit(ref, f"{second}, and leave {suited} out of this one"),
+    )
+
+
 def _lines(step: Step, values: Mapping[str, object]) -> tuple[str, ...]:
     match step:
-        case ByHand(what):
+        case ForNodes(what) if (split := cast("Split", values["split"])).others:
+            return _second_object(cast("ObjectRef", values["ref"]), _fill(what, values), split)
+        case ByHand(what) | ForNodes(what):
             return (kubectl.edit(cast("ObjectRef", values["ref"]), _fill(what, values)),)
         case Run(_, otherwise) | Offer(otherwise) if not values["fix"]:
             return _lines(otherwise, values)

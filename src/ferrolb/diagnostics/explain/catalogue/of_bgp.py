@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from ferrolb.diagnostics.explain.catalogue import of_nodes
-from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Entry, Harmless, Kind, Offer, Run
+from ferrolb.diagnostics.explain.catalogue.entry import ByHand, Entry, ForNodes, Kind, Offer, Run
 from ferrolb.diagnostics.report import Severity
 
 _SESSION: Final = (Kind.NODE, Kind.PEER)
@@ -41,7 +41,7 @@ NOT_REACHED = Entry(
     (
         "check that the router runs BGP and that no firewall blocks TCP port {port}",
         "check the route from the node to the router. On {node}, run: ip route get {router}",
-        ByHand("check peerAddress, sourceAddress, password and ebgpMultiHop"),
+        ForNodes("check peerAddress, sourceAddress, password and ebgpMultiHop"),
         "if the router only connects and never listens, give the speakers --bgp-listen-port",
     ),
     meaning="There is no TCP connection with the router.",
@@ -61,7 +61,7 @@ WRONG_OWN_AS = Entry(
     Severity.ERROR,
     _SESSION,
     "the router {router} expects another AS than {my_asn}",
-    ("set remote-as {my_asn} for the nodes on the router", ByHand("or correct myASN")),
+    ("set remote-as {my_asn} for the nodes on the router", ForNodes("or correct myASN")),
     meaning="The router rejects `myASN`.",
     remedy="Correct either side.",
 )
@@ -71,9 +71,9 @@ WRONG_PEER_AS = Entry(
     Severity.ERROR,
     _SESSION,
     "the router {router} has another AS than peerASN {peer_asn}",
-    (Run(Harmless("no session with that router is up"), ByHand("correct peerASN or dynamicASN")),),
+    (Offer(otherwise=ForNodes("{correction}")),),
     meaning="The router's ASN differs from `peerASN`.",
-    remedy="Correct `peerASN`.",
+    remedy="Correct `peerASN`. If the routers differ, use several BGPPeers with `nodeSelectors`.",
 )
 
 REJECTED = Entry(
@@ -88,7 +88,8 @@ REJECTED = Entry(
 REJECTED_FROM_SOURCE = REJECTED.variant(
     REJECTED.text,
     "check that the router has {source}, from which {node} connects, as an enabled neighbor",
-    "or set sourceAddress to the address that it knows. If that is right, read its log",
+    "if it has, read its log",
+    ForNodes("or set sourceAddress to the address that it knows"),
 )
 BAD_ROUTER_ID = REJECTED.variant(
     "the session with the router {router} fails because of a router ID: {message}",
@@ -96,7 +97,8 @@ BAD_ROUTER_ID = REJECTED.variant(
 )
 BAD_HOLD_TIME = REJECTED.variant(
     "the router {router} refuses the node's hold time: {message}",
-    ByHand("raise holdTime to the router's minimum; the default is 90s, and FRR's is 180s"),
+    ForNodes("raise holdTime to the router's minimum"),
+    "the default is 90s, and FRR's is 180s",
 )
 
 NO_SESSION = Entry(
@@ -107,6 +109,9 @@ NO_SESSION = Entry(
     ("read the logs of the router and of the speaker",),
     meaning="The session is down for another reason.",
     remedy="Read the logs of both sides.",
+)
+SOURCE_MISSING = NO_SESSION.variant(
+    NO_SESSION.text, ForNodes("remove sourceAddress, or set it to an address of the node")
 )
 LINK_LOCAL_PEER = NO_SESSION.variant(
     "the link-local address {router} cannot be reached without its interface",
@@ -139,14 +144,18 @@ RIVAL_SESSION = Entry(
     ),
     (
         "stop that session, which is often that of the CNI plugin",
-        ByHand("or set sourceAddress to a second address of the node"),
+        ForNodes("or set sourceAddress to a second address of the node"),
     ),
     meaning="Another program on the node speaks BGP, often the CNI plugin.",
-    remedy="Stop its session, or set `sourceAddress` to a second address.",
+    remedy=(
+        "Stop its session, or give each node its own BGPPeer, with a second address as "
+        "`sourceAddress`."
+    ),
 )
 OTHER_BGP_PROGRAM = RIVAL_SESSION.variant(
     "{program} also speaks BGP, and a router accepts one session per address",
-    "if both use one router, set sourceAddress of the BGPPeer to a second address",
+    "if both use one router, set sourceAddress to a second address of the node",
+    "an address suits only one node, so each needs its own BGPPeer with nodeSelectors",
     severity=Severity.WARNING,
 )
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ferrolb.diagnostics.explain.catalogue.entry import Entry, Harmless, Kind, Run
+from ferrolb.diagnostics.explain.catalogue.entry import Entry, Harmless, Kind, Offer, Run
 from ferrolb.diagnostics.report import Severity
 
 ENDPOINT_ON_SILENT_NODE = Entry(
@@ -26,7 +26,7 @@ NEEDLESS_FAILOVER = Entry(
     (Kind.NODE,),
     "{node} was silent for {silent_s} s at {time}, longer than its failover time of "
     "{failover_s} s: its addresses moved needlessly, which broke connections",
-    (Run(Harmless("addresses stay during a rollout of the speakers")),),
+    (Offer(),),
     meaning="In the last hour, a node returned within 10 s of falling silent, without a restart.",
     remedy="If such pauses are normal, raise [the failover time](failover.md#when-a-node-dies).",
     always_advises=True,

@@ -29,7 +29,7 @@ EXCLUDED = Entry(
     remedy="Remove it from at least two nodes, or use `--ignore-exclude-lb`.",
 )
 ALL_EXCLUDED = EXCLUDED.variant(
-    EXCLUDED.text, Run(Harmless("no node announces now")), _IGNORE_LABEL
+    EXCLUDED.text, Run(Harmless("no other node announces the pools of these nodes")), _IGNORE_LABEL
 )
 
 NETWORK_UNAVAILABLE = Entry(
@@ -56,7 +56,7 @@ _SELECTORS: Final = "the nodeSelectors of {ref.kind} {ref.name:q} do not match"
 _BY_HAND: Final = ByHand("correct the nodeSelectors")
 ADD_NODE: Final = Run("this adds a node that the nodeSelectors leave out", _BY_HAND)
 ADD_ALL_NODES: Final = (
-    Run(Harmless("the object has no effect now"), _BY_HAND),
+    Offer(_BY_HAND),
     "or label the nodes that were meant, at least two",
 )
 

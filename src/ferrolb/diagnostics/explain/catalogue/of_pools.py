@@ -8,7 +8,6 @@ from ferrolb.diagnostics.explain.catalogue import of_services
 from ferrolb.diagnostics.explain.catalogue.entry import (
     ByHand,
     Entry,
-    Harmless,
     Kind,
     Look,
     Offer,
@@ -344,7 +343,7 @@ NOT_ON_LAYER2 = Entry(
         "pool {pool:q} lies in the nodes' subnet {subnet} and has no L2Advertisement: hosts "
         "of that subnet do not use the router, and get no answer"
     ),
-    (Run(Harmless("its addresses belong to that subnet")),),
+    (Offer(),),
     meaning=(
         "The pool is in the nodes' subnet, but uses only BGP. Hosts in that subnet cannot reach it."
     ),

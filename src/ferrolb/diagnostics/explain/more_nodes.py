@@ -1,0 +1,103 @@
+"""Remedies that let more nodes announce, and what they cost the Services that work."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ferrolb.decisions.config import L2_ADVERTISEMENT_KIND, PEER_KIND, read_peer
+from ferrolb.diagnostics.explain import kubectl, segment
+from ferrolb.diagnostics.explain.configuration import advertisements_for
+from ferrolb.diagnostics.explain.remedy import Remedy
+from ferrolb.diagnostics.report import name_some
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
+    from ferrolb.diagnostics.snapshot import Decisions
+    from ferrolb.model import BgpPeer, NodeName, ObjectRef, PoolName
+
+
+def add_nodes(decisions: Decisions, ref: ObjectRef, nodes: Iterable[NodeName]) -> str:
+    """Return the command that adds nodes to an object's `nodeSelectors`; "" if there is none."""
+    selector = kubectl.node_selector(decisions.snapshot, nodes)
+    return kubectl.append(ref, "nodeSelectors", selector) if selector else ""
+
+
+def add_suited_nodes(decisions: Decisions, ref: ObjectRef, nodes: Collection[NodeName]) -> Remedy:
+    """Return the command that gives an object which selects no node those that it suits."""
+    choose = _for_peer if ref.kind == PEER_KIND else _for_advertisement
+    suited, price = choose(decisions, ref, nodes)
+    line = add_nodes(decisions, ref, suited)
+    return Remedy((line,)).costing(price) if line else Remedy()
+
+
+def peer_meant_for(
+    decisions: Decisions, node: NodeName, peers: Iterable[BgpPeer]
+) -> BgpPeer | None:
+    """Return which of these BGPPeers should most likely select a node too.
+
+    That is one without nodes, or else one whose `sourceAddress` does not rule out the node.
+    """
+    known = decisions.peers
+    possible = (
+        peer
+        for peer in peers
+        if not known.users_of(peer) or known.has_source(node, peer) is not False
+    )
+    return min(possible, key=lambda peer: bool(known.users_of(peer)), default=None)
+
+
+def would_draw_traffic(decisions: Decisions, nodes: Collection[NodeName]) -> bool:
+    """Return whether these excluded nodes would announce pools that other nodes announce now."""
+    return not _pools_of(decisions, nodes).isdisjoint(_announced_pools(decisions))
+
+
+def _for_peer(
+    decisions: Decisions, ref: ObjectRef, nodes: Collection[NodeName]
+) -> tuple[list[NodeName], str]:
+    """Leave out the nodes that lack its `sourceAddress`, or have another BGPPeer for its router."""
+    peer = read_peer(decisions.snapshot.find(PEER_KIND, ref.name))[0]
+    suited = [
+        node
+        for node in nodes
+        if node in decisions.snapshot.nodes
+        and decisions.peers.has_source(node, peer)
+        and all(other.endpoint != peer.endpoint for other in decisions.bgp(node).peers)
+    ]
+    has_choice = len(decisions.snapshot.own(PEER_KIND)) > 1
+    price = f"sends the routes of {name_some(suited)} to a router that may be meant for other nodes"
+    return suited, price if has_choice else ""
+
+
+def _for_advertisement(
+    decisions: Decisions, ref: ObjectRef, nodes: Collection[NodeName]
+) -> tuple[list[NodeName], str]:
+    """On layer 2, leave out the nodes that are not in the subnet of one of its pools."""
+    pools = [
+        pool for pool in decisions.view.pools.pools if ref in advertisements_for(decisions, pool)
+    ]
+    outside = set["NodeName"]()
+    if ref.kind == L2_ADVERTISEMENT_KIND:
+        outside.update(node for pool in pools for node in segment.nodes_outside(decisions, pool))
+    busy = sorted(_announced_pools(decisions).intersection(pools))
+    price = f"also changes how pool {name_some(busy)} is announced" if busy else ""
+    return [node for node in nodes if node not in outside], price
+
+
+def _announced_pools(decisions: Decisions) -> set[PoolName]:
+    view = decisions.view
+    return _pools_of(decisions, [node for node in view.nodes if view.excluding_rule(node) is None])
+
+
+def _pools_of(decisions: Decisions, nodes: Collection[NodeName]) -> set[PoolName]:
+    """Return the pools whose advertisements select one of these nodes."""
+    view = decisions.view
+    pools = view.pools.pools
+    found = {
+        pool
+        for pool in pools
+        if any(not each.nodes.isdisjoint(nodes) for each in view.advertisements_of_pool(pool))
+    }
+    for config in map(decisions.bgp, nodes) if view.routed_pools else ():
+        found.update(pool for pool in pools if config.peers and config.advertisements_of(pool))
+    return found

@@ -48,6 +48,20 @@ def knows(one: Router, *prefixes) -> bool:
     return one.table.keys() == {encode_prefix(prefix) for prefix in prefixes}
 
 
+async def test_a_removed_peer_is_forgotten_once_its_session_has_ended() -> None:
+    async with router() as a, router() as b:
+        bgp = speaker(peer("a", a))
+        bgp.set_routes(WEB, told(ONE))
+        async with in_background(bgp.run()):
+            await until(lambda: knows(a, ONE))
+            [removed] = bgp.routers()
+            bgp.set_peers([])
+            await until(removed.ended.is_set)
+            bgp.set_peers([peer("b", b)])
+            await until(lambda: knows(b, ONE))
+            assert not bgp._ending
+
+
 async def test_routes_are_shared_by_services_and_told_per_peer() -> None:
     async with router() as a, router() as b:
         bgp = speaker(peer("a", a), peer("b", b))

@@ -60,6 +60,16 @@ RARE = {
         Setup(nodes=4, network=Network.ISOLATED, seed=796440),
         ((0.0, "cable, then a port that blocks", 1), (4.1, "short silence", 2)),
     ),
+    "an address that both sides of a failed gossip have taken moves when they rejoin": Case(
+        Setup(
+            nodes=4,
+            annotation="failback=never",
+            network=Network.ISOLATED,
+            is_local=False,
+            seed=951970,
+        ),
+        ((0.0, "maintenance", 0), (0.0, "gossip fails", 1)),
+    ),
     "a speaker that the gossip has not found again does not hang": Case(
         Setup(annotation="failback=never", network=Network.ISOLATED, seed=603408),
         ((0.0, "gossip fails", 1), (4.1, "gossip fails", 0)),

@@ -138,6 +138,20 @@ SECTIONS: Final = {
             Row("kept_connect_ratio", "`--keep-connections`: a handshake, times a plain host's"),
         ],
     ),
+    "ovn": Section(
+        "OVN, {tracked:,} tracked connections",
+        "connections-on-ovn",
+        [
+            Row("cpu_share", "CPU at rest, of one core", "%"),
+            Row("kept_cpu_share", "`--keep-connections`: CPU at rest, of one core", "%"),
+            Row("rss_mb", "memory", "MB"),
+            Row("kept_rss_mb", "`--keep-connections`: memory", "MB"),
+            Row("arp_ms", "slowest ARP reply", "ms"),
+            Row("kept_arp_ms", "`--keep-connections`: slowest ARP reply, during a copy", "ms"),
+            Row("failover_s", "failover", "s"),
+            Row("kept_failover_s", "`--keep-connections`: failover, during a copy", "s"),
+        ],
+    ),
     "replies": Section(
         "Replies: the cost of `reply-via`",
         "replies",

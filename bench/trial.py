@@ -31,6 +31,8 @@ class Sizes:
     large_nodes: int = 2_000
     outage_nodes: int = 500
     rest_services: int = 10
+    tracked: int = 100_000
+    """Connections in a node's conntrack."""
     samples: int = 100
     """Of a latency."""
     faults: int = 5
@@ -50,6 +52,7 @@ TINY: Final = Sizes(
     standby_services=20,
     large_nodes=40,
     outage_nodes=40,
+    tracked=100,
     samples=3,
     faults=1,
     repeats=1,

@@ -42,6 +42,7 @@ _FOLDERS_OF_PARTS: Final = {
     "test-tools": ("tools", "contract", "image"),
     "test-ui": ("ui",),
     "test-kernel-short": ("kernel",),
+    "test-ovn-short": ("ovn",),
     "envtest": ("envtest", "roles", "integration", "e2e", "contract"),
     "test-nodes": ("nodes",),
     "test-kubeadm": ("kubeadm",),

@@ -32,7 +32,7 @@ pytest_plugins = [
     "tests.support.slow_files",
 ]
 
-collect_ignore = ["ui", "kernel", "kubeadm", "ovn", "older_kubernetes", "fresh_debian"]
+collect_ignore = ["ui", "kernel", "datapath", "kubeadm", "ovn", "older_kubernetes", "fresh_debian"]
 """They need further software, such as a browser, and run only if named, as `make test-ui` does."""
 
 

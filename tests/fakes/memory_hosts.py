@@ -99,7 +99,7 @@ class Host:
         return KernelInterface(
             index=index,
             name=name,
-            mac=bytes([2, 0, 0, 0, index, self.number]),
+            mac=fields.pop("mac", bytes([2, 0, 0, 0, index, self.number])),
             link_local=ip_address(f"fe80::{index}:{self.number}") if has_link_local else None,
             addresses=tuple(one.ip for one in own),
             subnets=frozenset(one.network for one in own if one.network.num_addresses > 1),

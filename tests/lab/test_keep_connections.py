@@ -353,8 +353,8 @@ def test_the_rules_hold_nothing_that_does_not_expire(cluster):
     ("interface", "words"),
     [("kube-ipvs0", "IPVS"), ("ovn-k8s-mp0", "OVN"), ("cilium_host", "eBPF")],
 )
-def test_a_proxy_without_conntrack_is_an_obstacle_while_it_is_there(cluster, interface, words):
-    """Only the interface that each of them creates is real."""
+def test_an_unsupported_proxy_is_an_obstacle_while_it_is_there(cluster, interface, words):
+    """Only the interface that each of them creates is real. So OVN lacks its uplink."""
     cluster.move_to("n2")
     wait_until("n1 has rules", lambda: "n2" in cluster.passes_to("n1"))
     cluster.on("n2", "ip", "link", "add", interface, "type", "bridge")

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from tests.ovn import pod
+from tests.ovn import pod, tracker
 from tests.support.checking import ask
 from tests.support.cluster import advertisement, pool, wait_until
 from tests.support.second_network import SecondNetwork, annotated, named, service_at
@@ -69,7 +69,10 @@ class OvnCluster(SecondNetwork):
 
 @contextmanager
 def running_ovn(folder: Path, **options: Any) -> Iterator[OvnCluster]:
-    """Start the lab, with the Service `lan` served by n1."""
+    """Start the lab, with the Service `lan` served by n1.
+
+    Its nodes imitate the kernel's datapath.
+    """
     assert shutil.which("ovn-northd"), "OVN is missing: `make test-ovn` installs it"
     with Lab.up(LabOptions(name="ovn", root=folder, kube_proxy=ProxyKind.NONE, **options)) as lab:
         up = OvnCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
@@ -77,7 +80,7 @@ def running_ovn(folder: Path, **options: Any) -> Iterator[OvnCluster]:
             lab.fault("kill", node)
         up.ovnkube("start_central")
         for node in NODES:
-            up.ovnkube("add_node", node)
+            up.ovnkube("add_node_like_kernel", node, sys.executable, "-S", tracker.__file__)
             up.publish_mode(node, "shared")
         web = ("web", *_POD_IPS.values())
         up.ovnkube("add_pod", "n3", *web, sys.executable, pod.__file__, *web)

@@ -1,13 +1,16 @@
 #!/usr/bin/env bash
 # Stands in for ovnkube inside a lab: ovnkube.sh FUNCTION [ARGUMENT...]
 #
-# Open vSwitch (its userspace datapath) and OVN are real. The layout is OpenShift's: shared gateway
-# mode, dual stack, ipForwarding=Restricted. Each node's eth0 is a port of br-ex, whose MAC and IP
-# addresses the host shares with the node's gateway router. Pods are namespaces behind br-int.
+# Open vSwitch and OVN are real. The layout is OpenShift's: shared gateway mode, dual stack,
+# ipForwarding=Restricted. Each node's eth0 is a port of br-ex, whose MAC and IP addresses the host
+# shares with the node's gateway router. Pods are namespaces behind br-int.
 #
 #   eth0 - br-ex - ext-NODE - gr-NODE - join - cluster - NODE - Pods, ovn-k8s-mp0
+#
+# The datapath is the userspace one, unless DATAPATH=system chooses the kernel's.
 set -euo pipefail
 
+datapath=${DATAPATH:-netdev}
 run=/run/ovn # a lab's /run is its own
 host_ip=169.254.0.2 # the host's source address towards cluster IPs
 hop_ip=169.254.0.4  # an imaginary next hop between host and gateway router
@@ -36,13 +39,13 @@ connect() { # ROUTER SWITCH MAC NETWORK...
 }
 
 compute_checksums() { # HOST: the userspace datapath does not complete them
-  at "$1" ethtool -K eth0 tx off >/dev/null
+  [ "$datapath" = system ] || at "$1" ethtool -K eth0 tx off >/dev/null
 }
 
 select_node() { # NODE: sets the variables that the functions below use
   node=$1
   i=${node#n}
-  mac=$(at "$node" cat /sys/class/net/eth0/address)
+  mac=$(<"$run/$node.mac")
   chassis=00000000-0000-4000-8000-00000000000$i
   patch_port=patch-out-$node-to-br-int
 }
@@ -61,7 +64,12 @@ start_central() {
 }
 
 add_node() { # NODE
+  at "$1" cat /sys/class/net/eth0/address >"$run/$1.mac"
   select_node "$1"
+  start_node
+}
+
+start_node() {
   start_bridges
   add_logical_network
   start_controller
@@ -69,23 +77,55 @@ add_node() { # NODE
   add_default_flows
 }
 
-start_bridges() {
-  at "$node" sysctl -qw net.ipv6.conf.eth0.disable_ipv6=1 net.ipv4.conf.all.arp_ignore=0
-  # With the kernel's datapath, each port has the master ovs-system, and the host gets no frame from it.
+# Gives a node two traits of the kernel's datapath. The switch gets a frame only after the ingress
+# hooks of the NIC, which becomes ens3. And the connections are in the kernel's conntrack.
+add_node_like_kernel() { # NODE TRACKER...
+  at "$1" cat /sys/class/net/eth0/address >"$run/$1.mac"
+  select_node "$1"
+  at "$node" sysctl -qw net.ipv6.conf.eth0.disable_ipv6=1
   ip -n "$node" -batch - <<END
 address flush eth0
+link set eth0 down
+link set eth0 name ens3 up
+link add eth0 up type veth peer name wire
+link set wire addrgenmode none arp off up
+END
+  at "$node" nft -f - <<END
+table netdev datapath {
+  chain in { type filter hook ingress device ens3 priority 99999; fwd to wire; }
+  chain out { type filter hook ingress device wire priority -99999; fwd to ens3; }
+}
+END
+  start_node
+  ip -n "$node" link set ens3 master ovs-system
+  at "$node" nice -n -15 "${@:2}" &>"$run/$node/tracker.log" &
+}
+
+leave_lab_network() {
+  # With the kernel's datapath, each port has the master ovs-system, and the host gets no frame from it.
+  ip -n "$node" -batch - <<END
 link add ovs-system address 02:fe:00:00:01:0$i type bridge
 link set eth0 master ovs-system
 route delete local 10.244.$i.0/24 dev lo
 route delete local fd00:244:$i::/64 dev lo
 END
+}
+
+start_bridges() {
+  local flags=()
+  at "$node" sysctl -qw net.ipv6.conf.eth0.disable_ipv6=1 net.ipv4.conf.all.arp_ignore=0
+  ip -n "$node" address flush eth0
+  if [ "$datapath" = netdev ]; then
+    leave_lab_network
+    flags=(--disable-system)
+  fi
   database "$node" db openvswitch/vswitch
   at "$node" ovs-vsctl --no-wait init \
-    -- add-br br-ex -- set bridge br-ex datapath_type=netdev other_config:hwaddr="$mac" \
+    -- add-br br-ex -- set bridge br-ex datapath_type="$datapath" other_config:hwaddr="$mac" \
     -- add-port br-ex eth0 \
-    -- add-br br-int -- set bridge br-int datapath_type=netdev fail_mode=secure \
+    -- add-br br-int -- set bridge br-int datapath_type="$datapath" fail_mode=secure \
     -- set open . other_config:n-revalidator-threads=1
-  daemon "$node" ovs-vswitchd ovs-vswitchd --disable-system
+  daemon "$node" ovs-vswitchd ovs-vswitchd "${flags[@]}"
 }
 
 add_logical_network() {
@@ -116,7 +156,7 @@ start_controller() {
   at "$node" ovs-vsctl set open . \
     external_ids:system-id="$chassis" \
     external_ids:hostname="$node" \
-    external_ids:ovn-bridge-datapath-type=netdev \
+    external_ids:ovn-bridge-datapath-type="$datapath" \
     external_ids:ovn-remote=unix:$run/sw/ovnsb_db.sock \
     external_ids:ovn-encap-type=geneve \
     external_ids:ovn-encap-ip="10.99.0.1$i" \
@@ -180,8 +220,9 @@ add_pod() { # NODE NAME IPV4 IPV6 COMMAND...: at most one on a node
   local pod=$2 ipv4=$3 ipv6=$4 pod_mac=0a:58:0a:f4:0$i:10 veth=c0ffee$i
   touch "/run/netns/$pod"
   unshare --net="/run/netns/$pod" true
-  ip -n "$node" link add "$veth" mtu 1400 master ovs-system up \
+  ip -n "$node" link add "$veth" mtu 1400 up \
     type veth peer name eth0 mtu 1400 address "$pod_mac" netns "$pod"
+  [ "$datapath" = system ] || ip -n "$node" link set "$veth" master ovs-system
   ip -n "$pod" -batch - <<END
 link set eth0 up
 address add $ipv4/24 dev eth0
@@ -196,9 +237,10 @@ END
 }
 
 balance() { # FRONT BACK
-  nb --wait=hv --may-exist lb-add "$node" "$1" "$2" tcp \
-    -- set load_balancer "$node" options:reject=true options:neighbor_responder=none \
-    -- --may-exist lr-lb-add "gr-$node" "$node"
+  local name=${balancer:-$node}
+  nb --wait=hv --may-exist lb-add "$name" "$1" "$2" tcp \
+    -- set load_balancer "$name" options:reject=true options:neighbor_responder=none \
+    -- --may-exist lr-lb-add "gr-$node" "$name"
 }
 
 serve_ipv4() { # NODE ADDRESS POD_IP CLUSTER_IP
@@ -208,6 +250,7 @@ serve_ipv4() { # NODE ADDRESS POD_IP CLUSTER_IP
   add_flows <<END
 priority=110,in_port=eth0,arp,arp_op=1,arp_tpa=$2 actions=LOCAL
 priority=110,in_port=eth0,tcp,nw_dst=$2,tp_dst=80 actions=$patch
+priority=110,in_port=eth0,icmp,nw_dst=$2,icmp_type=3,icmp_code=4 actions=$patch
 priority=110,in_port=$patch,tcp,nw_src=$2,tp_src=80 actions=eth0
 END
   # A request that reaches the host goes on as the host's own request for the cluster IP.
@@ -222,8 +265,16 @@ serve_ipv6() { # NODE ADDRESS POD_IP
   add_flows <<END
 priority=110,in_port=eth0,icmp6,icmp_type=135,icmp_code=0,nd_target=$2 actions=LOCAL
 priority=110,in_port=eth0,tcp6,ipv6_dst=$2,tp_dst=80 actions=$patch
+priority=110,in_port=eth0,icmp6,ipv6_dst=$2,icmp_type=2,icmp_code=0 actions=$patch
 priority=110,in_port=$patch,tcp6,ipv6_src=$2,tp_src=80 actions=eth0
 END
+}
+
+serve_locally() { # NODE IPV4 IPV6 POD_IPV4 POD_IPV6: as with the policy Local, without SNAT
+  balancer=$1-local
+  serve_ipv4 "$1" "$2" "$4" 10.96.0.254
+  serve_ipv6 "$1" "$3" "$5"
+  nb --wait=hv set load_balancer "$balancer" options:skip_snat=true
 }
 
 route_via_host() { # NODE ADDRESS: as in local gateway mode, br-ex leaves the requests to the host

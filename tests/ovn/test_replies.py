@@ -37,12 +37,6 @@ def advertise_public(cluster, annotations):
     cluster.advertise(annotations, nodeSelectors=[named("n1"), named("n2")])
 
 
-def test_keep_connections_is_refused_and_writes_no_rules(cluster):
-    wait_until("status says why", lambda: "connections in Open vSwitch" in cluster.says("status"))
-    assert "table ip ferrolb\n" not in cluster.on("n1", "nft list tables")
-    cluster.wait_reached(LAN, "router")
-
-
 def test_ping_is_answered_on_the_bridge(cluster):
     assert not cluster.pinged(LAN, "router")
     cluster.advertise_lan({ANSWER_PING: "true"})
@@ -60,14 +54,14 @@ def test_explains_advice_serves_routed_clients_of_a_second_card(cluster):
     assert "repliesNotRouted" not in cluster.says("status")
 
 
-def test_a_second_card_serves_through_a_restart_and_maintenance(cluster):
+def test_a_second_card_keeps_connections_through_a_restart_and_maintenance(cluster):
     advertise_public(cluster, {REPLY_VIA: ROUTERS, ANSWER_PING: "true"})
     cluster.wait_pinged(PUBLIC)
     cluster.wait_at("n1", PUBLIC_IPV4)
     with cluster.unbroken(PUBLIC_IPV4):
         cluster.lab.fault("restart", "n1")
         cluster.wait_members()
-    cluster.maintain_n1(PUBLIC_IPV4)
+        cluster.maintain_n1(PUBLIC_IPV4)
 
 
 def test_reply_via_on_the_bridge_is_harmless_and_works_with_the_advised_mode(cluster):

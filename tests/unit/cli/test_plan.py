@@ -303,6 +303,7 @@ def test_a_drain_says_how_to_end_the_maintenance(saved):
         (ConnectionFacts(nodes_elsewhere=("n1",)), "--drain=n1", "broken", "in common with n1"),
         (ConnectionFacts(nodes_elsewhere=("n7",)), "--drain=n1", "kept", "are kept while"),
         (ConnectionFacts(nodes_filtered=("n1",)), "--drain=n1", "unknown", "rp_filter on n2"),
+        (ConnectionFacts(overloaded=("10.0.0.1",)), "--drain=n1", "unknown", "too many"),
         (ConnectionFacts(), "--drain=n1", "unknown", "have seen no connection"),
         ("silent", "--drain=n1", "unknown", "no report from n2"),
     ],
@@ -321,6 +322,8 @@ def test_a_move_says_what_happens_to_open_connections(saved, is_routed, of_n2, c
     assert {one["connections"] for one in changes} == {fate}
 
 
-def test_a_move_does_not_suggest_keep_connections_on_ovn(saved):
+def test_a_move_suggests_keep_connections_only_where_it_works(saved):
     saved.report("n1", replies=ReplyFacts(ovn=OvnFacts(bridge="br-ex")))
+    assert "n1 runs without --keep-connections" in saved.plan("--drain=n1")[1]
+    saved.report("n1", replies=ReplyFacts(proxy_obstacle="eBPF"))
     assert "cannot be kept with the service proxy of n1" in saved.plan("--drain=n1")[1]

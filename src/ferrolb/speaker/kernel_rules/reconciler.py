@@ -41,8 +41,14 @@ class RuleReconciler(Generic[_Rules]):
         write: Callable[[_Rules], None],
         are_intact: Callable[[], bool],
         renew_s: float = math.inf,
+        checks_in_thread: bool = False,
     ) -> None:
-        """`purpose` completes "the rules that" in the log. `renew_s` is for rules that expire."""
+        """`purpose` completes "the rules that" in the log. `renew_s` is for rules that expire.
+
+        `checks_in_thread` is for nodes with large transactions: closing a netfilter socket waits
+        for the kernel to finish them.
+        """
+        self._checks_in_thread = checks_in_thread
         self._purpose = purpose
         self._write = write
         self._are_intact = are_intact
@@ -102,11 +108,16 @@ class RuleReconciler(Generic[_Rules]):
                 async with timeout(CHECK_S):
                     await self._is_due.wait()
             with suppress(OSError, NetlinkError):  # the next write reports it
-                if self.is_in_force and not self._are_intact():
+                if self.is_in_force and not await self._check():
                     self._warn_once()
                     self._valid_until = None
             if self._is_due.is_set() or (self.written is not None and not self.is_in_force):
                 return
+
+    async def _check(self) -> bool:
+        if self._checks_in_thread:
+            return await asyncio.to_thread(self._are_intact)
+        return self._are_intact()
 
     def _warn_once(self) -> None:
         if not self._has_warned:

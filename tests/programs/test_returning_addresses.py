@@ -116,6 +116,15 @@ async def test_a_failback_waits_only_for_a_better_nodes_speaker(absent, pods_at,
         assert (await cluster.after(wait_s)).owners == ["n2"]
 
 
+@pytest.mark.parametrize(("blind", "pods_at", "wait_s"), [("n1", NODES, 60), ("n4", NODES[1:], 0)])
+@in_virtual_time
+async def test_a_failback_waits_only_for_a_better_nodes_api_server(blind, pods_at, wait_s):
+    async with running([*NODES, "n4"], *THREE, node("n4"), pods("n3")) as cluster:
+        cluster[blind].api.cut()
+        assert await owners_after(cluster, {}, pods(*pods_at)) == ["n3" if wait_s else "n2"]
+        assert (await cluster.after(wait_s)).owners == ["n2"]
+
+
 @pytest.mark.parametrize("sees_the_pod", [False, True])
 @in_virtual_time
 async def test_a_returning_pod_is_served_while_the_owner_lacks_the_api_server(sees_the_pod):

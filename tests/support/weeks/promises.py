@@ -59,8 +59,9 @@ class Moves:
         The second set lacks the nodes whose Pods all terminate.
         """
         world = self._world
-        serving = () if _lacks_router(world, self._workload) else world.serving(self._workload)
-        able = {node for node in serving if node in world.cluster.tasks}
+        if self._workload.created_at is None or _lacks_router(world, self._workload):
+            return (set(), set())
+        able = {node for node in world.serving(self._workload) if node in world.cluster.tasks}
         marked = set(filter(self._is_in_maintenance, able))
         ready = set(filter(self._has_ready_pod, able))
         return (able - marked or able, ready - marked or ready)

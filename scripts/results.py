@@ -49,6 +49,7 @@ _FOLDERS_OF_PARTS: Final = {
     "test-upgrades": ("lab", "nodes"),
     "test-newest": ("envtest", "roles", "integration", "e2e", "contract", "nodes", "kubeadm"),
     "test-seeds": (),
+    "test-accidents": (),
     "site": (),
 }
 """The folders of `tests/` from which a part runs tests. Any other target may run all of them."""

@@ -1,4 +1,4 @@
-"""Plays a fixed sample of planned work with accidents. `make test-seeds` plays all pairs."""
+"""Plays a fixed sample of planned work with accidents. `make test-accidents` plays all pairs."""
 
 import pytest
 from tests.support.weeks import faults_of, parse_story

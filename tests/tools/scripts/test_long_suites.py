@@ -87,6 +87,11 @@ def test_seeds_are_fresh_for_half_an_hour_unless_told_otherwise(arguments, expec
     assert command.partition("soak ")[2].partition("#")[0].strip() == expected
 
 
+def test_accidents_are_played_in_three_rounds():
+    command = run(ROOT, "make", "--dry-run", "test-accidents", "SEED=7").stdout
+    assert command.partition("soak ")[2].partition("#")[0].strip() == "--rounds 3 --first 7"
+
+
 def test_due_suites_take_turns_even_if_one_is_longer_than_the_run(repository):
     due = ("test-long", "SUITE=due")
     assert targets_run_by(repository, *due, "MINUTES=60") == ["test-short", "test-medium"]

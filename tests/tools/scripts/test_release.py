@@ -178,7 +178,7 @@ def test_gate_has_all_of_ci_and_the_site_newest_upgrades_and_seeds():
         return set(re.findall(r" \+?([a-z-]+)", command.partition(".py")[2]))
 
     assert {"test", "site"} < parts("test-all")
-    suites = {"test-newest", "test-upgrades", "test-seeds"}
+    suites = {"test-newest", "test-upgrades", "test-seeds", "test-accidents"}
     assert parts("release") == parts("test-all") | {"check"} | suites
 
 

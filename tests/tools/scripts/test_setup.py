@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[3]
-LIGHT = {"test-long", "test-ovn", "test-seeds", "test-simulation"}
+LIGHT = {"test-accidents", "test-long", "test-ovn", "test-seeds", "test-simulation"}
 
 
 @pytest.fixture

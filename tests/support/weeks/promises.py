@@ -4,7 +4,6 @@
 2. No connection waits 20 s for an answer or a reset, if a speaker could end the wait.
 """
 
-from tests.support.weeks.machines import Trouble
 from tests.support.weeks.story import Way
 
 from ferrolb.platform import clock
@@ -62,22 +61,13 @@ class Moves:
         if self._workload.created_at is None or _lacks_router(world, self._workload):
             return (set(), set())
         able = {node for node in world.serving(self._workload) if node in world.cluster.tasks}
-        marked = set(filter(self._is_in_maintenance, able))
+        marked = set(filter(world.is_in_maintenance, able))
         ready = set(filter(self._has_ready_pod, able))
         return (able - marked or able, ready - marked or ready)
 
     def _has_ready_pod(self, node):
         pods = self._world.kubernetes.backends(self._workload, node)
         return any(not pod.is_terminating for pod in pods)
-
-    def _is_in_maintenance(self, node):
-        world = self._world
-        machine = world.machines[node]
-        if machine.has(Trouble.MAINTENANCE):
-            return True
-        speakers = world.machines.keys() & world.cluster.tasks.keys()
-        all_heed_cordons = world.settings.is_production or speakers <= {*world.story.cordon_flag}
-        return machine.has(Trouble.CORDONED) and all_heed_cordons
 
 
 class Stalls:

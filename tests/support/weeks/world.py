@@ -4,7 +4,7 @@ from tests.support.weeks.clients import Segment
 from tests.support.weeks.connections import Connections
 from tests.support.weeks.kubernetes import Kubernetes
 from tests.support.weeks.layout import SETTINGS, controllers_of, installation
-from tests.support.weeks.machines import Machines
+from tests.support.weeks.machines import Machines, Trouble
 from tests.support.weeks.router import Router
 from tests.support.weeks.story import Way
 
@@ -56,6 +56,15 @@ class World:
         if clients := self.clients_of(workload):
             return {clients.cached} - {None}
         return self.router.next_hops(workload.app.ip)
+
+    def is_in_maintenance(self, node):
+        """A cordon counts only if all running speakers have the flag for it."""
+        machine = self.machines[node]
+        if machine.has(Trouble.MAINTENANCE):
+            return True
+        speakers = self.machines.keys() & self.cluster.tasks.keys()
+        all_heed_cordons = self.settings.is_production or speakers <= {*self.story.cordon_flag}
+        return machine.has(Trouble.CORDONED) and all_heed_cordons
 
     def serving(self, workload):
         """Return the nodes that would serve a client's request, if it was sent to them."""

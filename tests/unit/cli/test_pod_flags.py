@@ -78,12 +78,14 @@ def test_each_annotation_stands_for_its_flag():
         forwarding_check="off",
         drop_dead_endpoints="True",
         cordon_is_maintenance="true",
+        keep_connections="true",
     )
     gossip = options.gossip
     assert (gossip.failover_time_s, gossip.restart_grace_s) == (1.5, 120)
     assert (gossip.failover_profile, gossip.forwarding_check) == ("metallb", "off")
     assert options.drops_dead_endpoints
     assert options.cordon_is_maintenance
+    assert options.keeps_connections
     assert options.pod_settings.ignored == ()
 
 

@@ -17,6 +17,8 @@ SHORT_FAULT_S = 5.0
 """MetalLB moves nothing for a shorter fault, so idle connections outlast it."""
 PASSING_ENDS_S = 10.0
 """After so long a silence, no packet is passed to a node any more."""
+NEWS_S = 2.0
+"""After its link has returned, a node waits so long for another speaker."""
 
 _HARMLESS = (Kind.UPDATE, Kind.UPGRADE, Kind.CRASH, Kind.API, Kind.CONTROLLER)
 _LINK_LOSSES = (Kind.CUT, Kind.CABLE, Kind.SWITCH)
@@ -136,6 +138,14 @@ def dead_successor_at_the_end_of_the_grace(breach, world):
         clock.now() < max(absence.began, sign.began) + world.settings.failover_s
         for absence, sign in _signs_of_a_shutdown(world, owner)
     )
+
+
+@LIMITS.stated("protocols/failover.md", "A node's link returns while no other speaker runs.")
+def lone_node_awaits_news_of_the_owners(breach, world):
+    if breach.fault not in _CLIENTS:
+        return False
+    heard = [one for one in world.machines.values() if one.is_working and not one.is_silent]
+    return len(heard) == 1 and bool(heard[0].spans(Trouble.UNPLUGGED, since=clock.now() - NEWS_S))
 
 
 @LIMITS.stated("protocols/failover.md", "**The node dies**, becomes ineligible, or loses its")

@@ -607,7 +607,10 @@ FAULTS: Final = (
         is_from_start=True,
     ),
     session(
-        "the peer selects no node", "noPeer", {"peer": spec(nodeSelectors=GOLD)}, repair=PASTED
+        "the peer selects no node",
+        "noPeer",
+        {"peer": spec(nodeSelectors=GOLD)},
+        repair=Repair.CHOOSING,
     ),
     session("myASN is wrong", "wrongOwnAS", {"peer": spec(myASN=64999)}),
     session("peerASN is wrong", "wrongPeerAS", {"peer": spec(peerASN=64999)}, repair=PASTED),

@@ -25,6 +25,8 @@ from tests.programs.objects import (
 )
 from tests.programs.remedies import shell
 
+from ferrolb.diagnostics.report import render_text
+
 pytestmark = pytest.mark.rule("ASK-1")
 
 PROBES_S = 20
@@ -52,6 +54,7 @@ async def test_a_node_serves_by_bgp_only_with_a_session_for_the_route(setup, is_
         assert {*nodes["serving"]} == cluster.router.next_hops("10.1.0.1/32")
         assert nodes["notServing"] == ["n2"] * is_refused
         assert ("no fault found" in verdict) is not is_refused
+        assert "serving: n" in "".join(render_text(await status(cluster)))
 
 
 @in_virtual_time

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the path of a pinned tool, and installs it the first time: fetch_tool.sh helm3|helm4|cosign|flux|traefik.
+# Prints the path of a pinned tool, and installs it the first time: fetch_tool.sh helm3|helm4|cosign|flux|oc|traefik.
 # It comes from conda-forge if micromamba is installed, and is built with Go otherwise.
 set -euo pipefail
 case "${1:-}" in
@@ -7,8 +7,9 @@ helm3) name=helm version=3.19.0 package=kubernetes-helm module=helm.sh/helm ;;
 helm4) name=helm version=4.2.0 package=kubernetes-helm module=helm.sh/helm ;;
 cosign) name=cosign version=3.0.4 package=cosign module=github.com/sigstore/cosign ;;
 flux) name=flux version=2.8.8 package=flux module= ;; # its Go module lacks generated files
+oc) name=oc version=4.20.2 package=openshift-cli module= ;;
 traefik) name=traefik version=3.7.1 package=traefik module= ;;
-*) echo "usage: fetch_tool.sh helm3|helm4|cosign|flux|traefik" >&2 && exit 2 ;;
+*) echo "usage: fetch_tool.sh helm3|helm4|cosign|flux|oc|traefik" >&2 && exit 2 ;;
 esac
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ferrolb
 tool=$cache/$name-$version

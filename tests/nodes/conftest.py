@@ -56,8 +56,8 @@ def node_options(**fields: Any) -> LabOptions:
 
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabCluster]:
-    """Three nodes, on which the flat manifest's programs are ready."""
-    with running_nodes(tmp_path_factory.mktemp("nodes")) as up:
+    """Three nodes, on which the flat manifest's programs are ready despite strict admission."""
+    with running_nodes(tmp_path_factory.mktemp("nodes"), has_strict_admission=True) as up:
         up.kubectl("apply", "-f", str(MANIFEST))
         wait_installed(up)
         yield up

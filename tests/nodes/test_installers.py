@@ -5,11 +5,13 @@ from collections.abc import Iterator
 
 import pytest
 from tests.envtest.test_webhooks import can_be_made
-from tests.nodes.conftest import IMAGE, MANIFEST, PATIENCE, TAG, wait_installed
+from tests.nodes.chapter import follow_chapter
+from tests.nodes.conftest import IMAGE, MANIFEST, PATIENCE, TAG, forget_services, wait_installed
 from tests.nodes.traffic import WEB, WEB_POOL
 from tests.support.cluster import pool, service, wait_until
-from tests.support.installers import FIRST_POOLS, Helm, write_overlay
+from tests.support.installers import FIRST_POOLS, ROOT, Helm, write_overlay
 from tests.support.lab_cluster import LabCluster
+from tests.support.manual import Terminal, documented
 
 pytestmark = pytest.mark.alone
 
@@ -63,7 +65,8 @@ def test_one_helm_install_with_pools_serves_traffic(bare):
         "pools": [{"name": one["metadata"]["name"], **one["spec"]} for one in pools],
         "advertisements": {"l2": [{"name": "all"}]},
     }
-    flags = ("--create-namespace", PATIENCE, *FIRST_POOLS)
+    flags = (PATIENCE, *FIRST_POOLS)
+    bare.kubectl("apply", "-f", str(ROOT / "deploy/rbac/00-namespace.yaml"))
     try:
         helm("install", "ferrolb", IMAGE.with_name("ferrolb-chart"), *flags, values=values)
         # Helm's --wait tolerates `maxUnavailable` Pods that are not ready
@@ -71,6 +74,21 @@ def test_one_helm_install_with_pools_serves_traffic(bare):
         assert_works(bare)
     finally:
         helm("uninstall", "ferrolb", "--ignore-not-found")
+
+
+@pytest.mark.rule("DEP-7")
+@pytest.mark.long
+def test_the_manuals_helm_steps_serve_the_chapter(bare, tmp_path):
+    terminal = Terminal(bare, tmp_path, dist=IMAGE.parent)
+    (tmp_path / "values.yaml").write_text("{}")  # without a registry
+    try:
+        terminal.paste(*documented("install.md", "Helm"))
+        wait_installed(bare, ("deployment/ferrolb-controller", "daemonset/ferrolb-speaker"))
+        bare.apply(*WEB_POOL)  # without it `web` takes an address of the chapter's
+        follow_chapter(bare)
+    finally:
+        forget_services(bare)
+        terminal.paste("helm uninstall ferrolb -n metallb-system --ignore-not-found")
 
 
 @pytest.mark.rule("DEP-4")

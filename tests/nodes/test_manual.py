@@ -44,7 +44,7 @@ ipv6 prefix-list services6 seq 10 permit 2001:db8:2::/64 le 128
 @pytest.fixture
 def nodes(tmp_path_factory):
     """Empty nodes that have pulled two builds, `first` and `next`."""
-    with running_nodes(tmp_path_factory.mktemp("manual")) as cluster:
+    with running_nodes(tmp_path_factory.mktemp("manual"), has_strict_admission=True) as cluster:
         names = (f"localhost/ferrolb:{TAG}", f"{REPOSITORY}:first", f"{REPOSITORY}:next")
         for node in NODES:
             done = cluster.lab.exec(node, ["ctr", "-n=k8s.io", "images", "tag", *names])

@@ -21,6 +21,7 @@ class _Flags:
     controllers: str | None
     nodes: tuple[str, ...]
     node_folder: Path
+    strict_admission: bool
     log_level: str
 
 
@@ -64,6 +65,12 @@ Examples:
     hidden=True,
     help="Where real nodes find their kubeconfigs, and the API server its way to them.",
 )
+@click.option(
+    "--strict-admission",
+    is_flag=True,
+    hidden=True,
+    help="Enable OpenShift's plugins of Kubernetes, and enforce Pod Security `restricted`.",
+)
 @click.option("--log-level", default="warn", show_default=True, help="all, debug, ... none.")
 @click.pass_context
 def command(ctx: click.Context, /, **_params: object) -> None:
@@ -104,6 +111,7 @@ def command(ctx: click.Context, /, **_params: object) -> None:
         extra_names=flags.names,
         controllers=usual if controllers is None else tuple(filter(None, chosen)),
         nodes=NodeAccess(names=nodes, folder=flags.node_folder.absolute()) if nodes else None,
+        has_strict_admission=flags.strict_admission,
     )
 
     def say(endpoint: Endpoint) -> None:

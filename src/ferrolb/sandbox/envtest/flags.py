@@ -42,6 +42,7 @@ CA_CERT: Final = "ca.crt"
 MANAGER_KUBECONFIG: Final = "controller-manager.kubeconfig"
 SCHEDULER_KUBECONFIG: Final = "scheduler.kubeconfig"
 EGRESS: Final = "egress.yaml"
+ADMISSION: Final = "admission.yaml"
 
 _CONTROLLER_ALIASES: Final = {
     "endpointslice-controller": "endpointslice",
@@ -91,6 +92,7 @@ def api_server_argv(options: EnvtestOptions, folder: Path, *, address: str, port
         f"--max-requests-inflight={MAX_READS}",
         f"--max-mutating-requests-inflight={MAX_WRITES}",
         *(_WITHOUT_NODES if options.nodes is None else _with_nodes(folder)),
+        *(_strict_admission(folder) if options.has_strict_admission else ()),
     ]
 
 
@@ -111,6 +113,34 @@ def _with_nodes(folder: Path) -> tuple[str, ...]:
         f"--egress-selector-config-file={folder / EGRESS}",
         # no kube-proxy runs beside the API server: webhooks are called by the address of their pod
         "--enable-aggregator-routing",
+    )
+
+
+def _strict_admission(folder: Path) -> tuple[str, ...]:
+    plugins = "OwnerReferencesPermissionEnforcement,PodNodeSelector,PodTolerationRestriction"
+    return (
+        f"--enable-admission-plugins={plugins}",  # repeating this flag adds to the list
+        f"--admission-control-config-file={folder / ADMISSION}",
+    )
+
+
+def admission_config() -> str:
+    """Return the file that makes `restricted` the default level of Pod Security.
+
+    As on OpenShift, the namespaces `default` and `kube-system` admit any Pod.
+    """
+    pod_security = {
+        "apiVersion": "pod-security.admission.config.k8s.io/v1",
+        "kind": "PodSecurityConfiguration",
+        "defaults": {"enforce": "restricted"},
+        "exemptions": {"namespaces": ["default", "kube-system"]},
+    }
+    return yaml.safe_dump(
+        {
+            "apiVersion": "apiserver.config.k8s.io/v1",
+            "kind": "AdmissionConfiguration",
+            "plugins": [{"name": "PodSecurity", "configuration": pod_security}],
+        }
     )
 
 
@@ -139,14 +169,15 @@ def scheduler_argv(binary: Path, folder: Path) -> list[str]:
     ]
 
 
-def controller_manager_argv(binary: Path, folder: Path, controllers: tuple[str, ...]) -> list[str]:
+def controller_manager_argv(binary: Path, folder: Path, options: EnvtestOptions) -> list[str]:
     """Return the command of the controller manager, to be run in `folder`."""
-    names = (_CONTROLLER_ALIASES.get(name, name) for name in controllers)
+    names = (_CONTROLLER_ALIASES.get(name, name) for name in options.controllers)
     return [
         str(binary),
         f"--kubeconfig={folder / MANAGER_KUBECONFIG}",
         f"--controllers={','.join(names)}",
         f"--root-ca-file={folder / CA_CERT}",  # which pods are given to know the API server by
+        *(["--use-service-account-credentials"] if options.has_strict_admission else []),
         "--leader-elect=false",
         "--secure-port=0",
     ]

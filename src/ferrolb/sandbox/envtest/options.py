@@ -49,3 +49,6 @@ class EnvtestOptions:
     nodes: NodeAccess | None = None
     """Real nodes that join. The cluster is a new one then: a scheduler runs, and nothing of FerroLB
     is installed."""
+    has_strict_admission: bool = False
+    """Admit as little as OpenShift does, as far as Kubernetes' own plugins go. Each of the
+    controller manager's controllers then has only the rights of its own ServiceAccount."""

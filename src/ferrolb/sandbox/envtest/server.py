@@ -21,9 +21,11 @@ from ferrolb.sandbox.envtest.credentials import (
 )
 from ferrolb.sandbox.envtest.crew import Crew, gathered
 from ferrolb.sandbox.envtest.flags import (
+    ADMISSION,
     EGRESS,
     MANAGER_KUBECONFIG,
     SCHEDULER_KUBECONFIG,
+    admission_config,
     api_server_argv,
     controller_manager_argv,
     egress_config,
@@ -70,6 +72,8 @@ async def serve(options: EnvtestOptions, *, ready: Callable[[Endpoint], None]) -
                 if options.nodes is not None:
                     egress = egress_config(options.nodes.egress)
                     write_private(place.folder / EGRESS, egress.encode("utf-8"))
+                if options.has_strict_admission:
+                    write_private(place.folder / ADMISSION, admission_config().encode("utf-8"))
                 async with gathered(place, os.environ) as crew:
                     await crew.start("etcd", etcd)
                     await crew.start("kube-apiserver", api_server)
@@ -111,7 +115,7 @@ async def _start_manager(options: EnvtestOptions, crew: Crew, endpoint: Endpoint
         return
     kubeconfig = crew.folder / MANAGER_KUBECONFIG
     write_kubeconfig(replace(endpoint, kubeconfig=kubeconfig))
-    argv = controller_manager_argv(binary, crew.folder, options.controllers)
+    argv = controller_manager_argv(binary, crew.folder, options)
     await crew.start("kube-controller-manager", argv)
 
 

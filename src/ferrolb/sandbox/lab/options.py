@@ -95,6 +95,8 @@ class LabOptions:
     """Real nodes get this kubeadm, and the lab starts neither API server nor kube-proxy."""
     images: tuple[Path, ...] = ()
     """Archives of further images that real nodes have."""
+    has_strict_admission: bool = False
+    """A real API server enforces Pod Security `restricted`, and further admission plugins."""
     has_overlay: bool = False
     """Nodes reach each other's Pods by VXLAN, and no other host has a route to them."""
     service_networks: tuple[IPNetwork, ...] = DEFAULT_SERVICE_NETWORKS

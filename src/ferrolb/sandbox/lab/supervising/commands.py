@@ -44,6 +44,8 @@ class Commands:
         )
         if self._options.api is ApiKind.DEV:
             argv.append(f"--pod-logs={self._folder}")
+        elif self._options.has_strict_admission:
+            argv.append("--strict-admission")
         # a real one keeps keys in a temporary folder, and the process that would remove that is
         # killed with the supervisor: this way it goes with the lab's own
         if self._options.kubelet is KubeletKind.REAL:

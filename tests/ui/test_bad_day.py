@@ -7,7 +7,7 @@ from tests.support.cluster import running_cluster, service
 from tests.support.repetitions import IS_LONG
 from tests.support.serving import running_ui
 from tests.ui.looking import SCREENSHOTS, examine, follow
-from tests.unit.diagnostics.ui.bad_day import DEAD, LONG_IP, SHOP, save_bad_day
+from tests.unit.diagnostics.ui.bad_day import DEAD, FIRST, LAST, LONG_IP, SHOP, save_bad_day
 
 pytestmark = pytest.mark.rule("UI-1", "UI-4")
 
@@ -65,7 +65,9 @@ def test_the_button_copies_all_lines_of_its_commands(page, saved):
     expect(button).to_have_text("Copied")
     assert page.evaluate("() => navigator.clipboard.readText()") == (
         "# set remote-as 64512 for the nodes on the router\n"
-        "# or correct myASN: kubectl edit -n metallb-system bgppeer.metallb.io/tor-b"
+        f"# or correct myASN, but only for {LAST}: this BGPPeer also serves {FIRST}, {DEAD}\n"
+        f"# for that, create a second BGPPeer with nodeSelectors, and leave {LAST} out of this "
+        "one: kubectl edit -n metallb-system bgppeer.metallb.io/tor-b"
     )
 
 

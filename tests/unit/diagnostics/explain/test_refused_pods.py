@@ -253,6 +253,17 @@ def test_the_operators_speakers_are_told_the_steps_to_net_admin(
     assert "chart" not in text
 
 
+def test_keeping_connections_under_the_operator_names_the_same_steps(run):
+    times = dict.fromkeys(("started", "written"), stamp(NOON))
+    connections = {"obstacle": "the speaker lacks the capability NET_ADMIN"}
+    facts = {"node": "n1", "pod": "speaker-n1", "version": "1", "connections": connections, **times}
+    condition = {"type": "ferrolb.io/nodeFacts", "status": "True", "message": json.dumps(facts)}
+    state = TWO_SPEAKERS[-1] | {"status": {"conditions": [condition]}}
+    state["metadata"] = {"name": "speaker-n1", "namespace": SYSTEM}
+    objects = [*TWO_SPEAKERS, state, workload("Deployment/controller", {}, **OPERATOR)]
+    assert "applying deploy/operator-net-admin.yaml" in run(objects, "status", "-ojson").text
+
+
 def with_class(controller_pod):
     controller_pod["spec"]["containers"][0]["args"].append("--lb-class=other")
     return controller_pod

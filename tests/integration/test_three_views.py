@@ -28,10 +28,15 @@ def object_lists(test):
         if mark.name == "parametrize":
             names, rows = mark.args
             for row in rows:
-                values = (
-                    {names: row} if isinstance(names, str) else dict(zip(names, row, strict=True))
-                )
+                values = by_name(names, row)
                 yield from (values[name] for name in {"objects", "changes", "policies"} & {*values})
+
+
+def by_name(names, row):
+    has_id = isinstance(row, type(pytest.param()))
+    if isinstance(names, str):
+        return {names: row.values[0] if has_id else row}
+    return dict(zip(names, row.values if has_id else row, strict=True))
 
 
 def situations():

@@ -85,6 +85,8 @@ def test_an_owner_that_answers_for_other_addresses_than_the_first_vetoes():
 
 def test_each_service_is_told_why_it_has_moved(monkeypatch, tmp_path):
     replace_sockets_with_segment(monkeypatch)
+    # A pass that needs the CPU blocks the loop, so no others can have begun ahead of a takeover.
+    monkeypatch.setattr("ferrolb.speaker.program.DEFAULT_WORKERS", 1)
     output = Output()
     services = (obj for number in range(60) for obj in served(f"s{number}"))
 

@@ -102,7 +102,7 @@ class Scene:
     def paste_remedy(self, cause: str) -> None:
         paste(self.cluster, wait_explained(self.cluster, f"default/{self.name}", 1, cause))
 
-    def repair_at_a_cost(self, cause: str, status: int = 1) -> None:
+    def repair_with_side_effects(self, cause: str, status: int = 1) -> None:
         """Nothing runs until the user removes the comment signs."""
         output = wait_explained(self.cluster, f"default/{self.name}", status, cause)
         assert all(line.split()[0] == "#" for line in output.do.splitlines())
@@ -181,7 +181,7 @@ def test_pool_in_the_wrong_namespace(scene):
 def test_request_whose_correction_costs_something(scene):
     scene.apply(scene.lan(), advertisement(), scene.service(annotations={POOL: "lam"}))
     scene.cluster.wait_address(scene.name)
-    scene.repair_at_a_cost('did you mean "lan"?')
+    scene.repair_with_side_effects('did you mean "lan"?')
 
 
 def test_sharing_with_different_selectors(scene):
@@ -191,7 +191,7 @@ def test_sharing_with_different_selectors(scene):
     scene.apply(
         scene.service(annotations={SHARE: "key", IPS: scene.ip}, externalTrafficPolicy="Local")
     )
-    scene.repair_at_a_cost("different selectors")
+    scene.repair_with_side_effects("different selectors")
 
 
 def test_controller_not_running(scene):
@@ -218,7 +218,7 @@ def test_address_outside_the_subnets(scene):
         advertisement(),
         scene.service(),
     )
-    scene.repair_at_a_cost("outside the nodes' subnets", status=2)
+    scene.repair_with_side_effects("outside the nodes' subnets", status=2)
     assert scene.cluster.address(scene.name) == scene.ip
 
 

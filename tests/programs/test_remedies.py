@@ -20,7 +20,7 @@ SEEDS = range(FIRST_SEED, FIRST_SEED + amount(len(MISTAKES), long=500))
 
 @pytest.mark.parametrize("seed", SEEDS)
 @in_virtual_time
-async def test_a_remedy_helps_at_the_price_that_it_names(seed):
+async def test_a_remedy_helps_with_the_side_effects_that_it_names(seed):
     codes = await follow_remedies(seed)
     if seed < len(MISTAKES):
         assert codes, "this kind of mistake no longer leads to a command"

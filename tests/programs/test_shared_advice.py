@@ -117,7 +117,7 @@ OWN_POOL = joined(
 
 @pytest.mark.parametrize("pools", [["own"], ["own", "p"]])
 @in_virtual_time
-async def test_more_nodes_for_an_advertisement_have_a_price_if_its_other_pools_work(pools):
+async def test_more_nodes_for_an_advertisement_have_a_side_effect_if_its_other_pools_work(pools):
     unused = spec("L2Advertisement own", ipAddressPools=pools, nodeSelectors=SELECTED)
     async with settled(OWN_POOL, unused) as cluster:
         answer = await explain(cluster, SECOND)
@@ -152,7 +152,7 @@ async def test_layer_2_is_advised_only_for_the_nodes_in_the_subnet(mistake):
 
 
 @in_virtual_time
-async def test_layer_2_beside_a_selective_route_has_a_price():
+async def test_layer_2_beside_a_selective_route_has_a_side_effect():
     async with settled(BGP, spec(ROUTES, serviceSelectors=SELECTED), labelled(WEB)) as cluster:
         answer = await explain(cluster)
         assert (answer.code, runnable(answer)) == ("notOnLayer2", [])

@@ -111,8 +111,8 @@ def _requests(cluster):
     }
 
 
-def _price(lines):
-    """Return the line that names the price, if all changing commands are commented out."""
+def _side_effect(lines):
+    """Return the line that names the side effect, if all changing commands are commented out."""
     commands = shell.changing_commands(lines)
     if not set(commands).isdisjoint(lines):
         return ""
@@ -120,16 +120,18 @@ def _price(lines):
 
 
 def _untold_harm(lines, before, after):
-    price = _price(lines)
+    side_effect = _side_effect(lines)
     for key, was in before.items():
         now = after.get(key, Fate(frozenset(), None, answers=False))
-        is_named = bool(price) if key == _KEY else str(key) in price or " more" in price
+        is_named = (
+            bool(side_effect) if key == _KEY else str(key) in side_effect or " more" in side_effect
+        )
         if not was.ips <= now.ips and not is_named:
             yield f"{key} has lost its address"
-        is_outage_named = is_named and re.search("cuts off|deletes|takes the address", price)
+        is_outage_named = is_named and re.search("cuts off|deletes|takes the address", side_effect)
         if was.answers and not now.answers and not is_outage_named:
             yield f"{key} no longer answers"
-        if was.answers and not price and (lost := was.next_hops - now.next_hops):
+        if was.answers and not side_effect and (lost := was.next_hops - now.next_hops):
             yield f"{key} has lost its route through {sorted(lost)}"
 
 
@@ -137,7 +139,7 @@ def _untold_networks(lines, before, after, asked):
     for key, now in after.items():
         has_moved = now.pool and before[key].pool not in (None, now.pool)
         is_exposed = now.pool == "public" != before[key].pool
-        is_told = f"pool {now.pool}" in _price(lines) or asked[key][0] == now.pool
+        is_told = f"pool {now.pool}" in _side_effect(lines) or asked[key][0] == now.pool
         if (has_moved or is_exposed) and not is_told:
             yield f"{key} is on the network of pool {now.pool}"
 
@@ -148,7 +150,7 @@ def _missed_aims(answer, before, after, asked):
     holders = [key for key, fate in before.items() if wanted in fate.ips and key != _KEY]
     if not holders:
         return
-    if "gives up the address" not in _price(answer.do):
+    if "gives up the address" not in _side_effect(answer.do):
         if wanted not in after[_KEY].ips:
             yield "it has not got the address"
         elif any(before[key].answers for key in holders) and not after[_KEY].answers:

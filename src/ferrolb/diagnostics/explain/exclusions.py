@@ -135,7 +135,9 @@ def service_not_selected(
     edit = Edit(decisions.snapshot.services[service.key])
     edit = edit.labelled(kubectl.labels_to_add(selectors, service.labels))
     if len(advertisements_for(decisions, pool)) > 1:
-        edit = edit.costing(f"exposes it by {ref.kind} {ref.name}, one of several for its pool")
+        edit = edit.with_side_effect(
+            f"exposes it by {ref.kind} {ref.name}, one of several for its pool"
+        )
     return of_pools.SERVICE_NOT_SELECTED(
         service=service.key, ref=ref, selectors=selectors, fix=offer(decisions, edit)
     )

@@ -71,12 +71,12 @@ def _move_finding(decisions: Decisions, move: NeedlessMoveFacts) -> Finding:
         silent_s=f"{move.silent_s:g}",
         failover_s=f"{move.failover_s:g}",
         time=time_of(move.at),
-        fix=fix.costing(_price_of_rollout(decisions)),
+        fix=fix.with_side_effects(_side_effect_of_rollout(decisions)),
     )
 
 
-def _price_of_rollout(decisions: Decisions) -> str:
-    """Return what a restart of the speakers costs. Layer 2 addresses stay meanwhile."""
+def _side_effect_of_rollout(decisions: Decisions) -> str:
+    """Return the side effect of restarting the speakers. Layer 2 addresses stay meanwhile."""
     bgp = decisions.any_bgp if decisions.view.routed_pools else None
     peers = (*bgp.peers, *bgp.other_peers) if bgp else ()
     if all(peer.is_graceful_restart for peer in peers):

@@ -26,9 +26,9 @@ def add_nodes(decisions: Decisions, ref: ObjectRef, nodes: Iterable[NodeName]) -
 def add_suited_nodes(decisions: Decisions, ref: ObjectRef, nodes: Collection[NodeName]) -> Remedy:
     """Return the command that gives an object which selects no node those that it suits."""
     choose = _for_peer if ref.kind == PEER_KIND else _for_advertisement
-    suited, price = choose(decisions, ref, nodes)
+    suited, side_effect = choose(decisions, ref, nodes)
     line = add_nodes(decisions, ref, suited)
-    return Remedy((line,)).costing(price) if line else Remedy()
+    return Remedy((line,)).with_side_effects(side_effect) if line else Remedy()
 
 
 def peer_meant_for(
@@ -65,8 +65,10 @@ def _for_peer(
         and all(other.endpoint != peer.endpoint for other in decisions.bgp(node).peers)
     ]
     has_choice = len(decisions.snapshot.own(PEER_KIND)) > 1
-    price = f"sends the routes of {name_some(suited)} to a router that may be meant for other nodes"
-    return suited, price if has_choice else ""
+    side_effect = (
+        f"sends the routes of {name_some(suited)} to a router that may be meant for other nodes"
+    )
+    return suited, side_effect if has_choice else ""
 
 
 def _for_advertisement(
@@ -80,8 +82,8 @@ def _for_advertisement(
     if ref.kind == L2_ADVERTISEMENT_KIND:
         outside.update(node for pool in pools for node in segment.nodes_outside(decisions, pool))
     busy = sorted(_announced_pools(decisions).intersection(pools))
-    price = f"also changes how pool {name_some(busy)} is announced" if busy else ""
-    return [node for node in nodes if node not in outside], price
+    side_effect = f"also changes how pool {name_some(busy)} is announced" if busy else ""
+    return [node for node in nodes if node not in outside], side_effect
 
 
 def _announced_pools(decisions: Decisions) -> set[PoolName]:

@@ -40,14 +40,14 @@ class PeerUsers:
     def change_peer_asn(self, ref: ObjectRef) -> Remedy:
         """Return the command that sets the AS which the node has seen, unless others see another.
 
-        It has a price unless every node has seen that AS.
+        It has a side effect unless every node has seen that AS.
         """
         if any(state.is_up or state.router_asn for state in self._others):
             return Remedy()
         remedy = Remedy((kubectl.patch_spec(ref, {"peerASN": self._own.router_asn}),))
         if not self._others:
             return remedy
-        return remedy.costing(
+        return remedy.with_side_effects(
             f"also applies to {name_some(self._other_nodes())}, where the AS of the router is not "
             "known. If it differs, create a second BGPPeer with nodeSelectors instead"
         )

@@ -1,22 +1,22 @@
-"""Commands that change a cluster, together with what they cost."""
+"""Commands that change a cluster, together with their side effects."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from ferrolb.diagnostics.report import at_a_cost
+from ferrolb.diagnostics.report import commented_out
 
 
 @dataclass(frozen=True, slots=True)
 class Remedy:
-    """Commands to run together. They run when pasted only if they have no price.
+    """Commands to run together. They run when pasted only if they have no side effect.
 
-    It is a price if a Service gets onto another network, or loses its address or its traffic, or
-    something that its owner has asked for.
+    It is a side effect if a Service gets onto another network, or loses its address or its
+    traffic, or something that its owner has asked for.
     """
 
     commands: tuple[str, ...] = ()
-    prices: tuple[str, ...] = ()
+    side_effects: tuple[str, ...] = ()
     """Each completes the sentence "this ..."."""
     is_concession: bool = False
     """Whether it gives up what the user wants. It is then printed after all other advice."""
@@ -26,14 +26,16 @@ class Remedy:
 
     def __add__(self, other: Remedy) -> Remedy:
         commands = (*self.commands, *other.commands)
-        return replace(self, commands=commands).costing(*other.prices)
+        return replace(self, commands=commands).with_side_effects(*other.side_effects)
 
-    def costing(self, *prices: str) -> Remedy:
-        """Return the remedy with further prices; empty ones are left out."""
-        return replace(self, prices=(*self.prices, *filter(None, prices)))
+    def with_side_effects(self, *side_effects: str) -> Remedy:
+        """Return the remedy with further side effects; empty ones are left out."""
+        return replace(self, side_effects=(*self.side_effects, *filter(None, side_effects)))
 
     def lines(self, opening: str = "this") -> tuple[str, ...]:
-        """Return the commands; with a price, commented out below a line that names it."""
-        if not self.prices:
+        """Return the commands; with a side effect, commented out below a line that names it."""
+        if not self.side_effects:
             return self.commands
-        return at_a_cost(f"{opening} {', and '.join(dict.fromkeys(self.prices))}", *self.commands)
+        return commented_out(
+            f"{opening} {', and '.join(dict.fromkeys(self.side_effects))}", *self.commands
+        )

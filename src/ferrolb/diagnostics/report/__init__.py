@@ -6,7 +6,14 @@ Pure. Answers hold raw text; it is escaped here, once, when it is rendered.
 from __future__ import annotations
 
 from ferrolb.diagnostics.report.rendering import MAX_LINES, merge_unknown, render_json, render_text
-from ferrolb.diagnostics.report.text import advice, at_a_cost, command, count_of, escape, name_some
+from ferrolb.diagnostics.report.text import (
+    advice,
+    command,
+    commented_out,
+    count_of,
+    escape,
+    name_some,
+)
 from ferrolb.diagnostics.report.values import AboutKind, Answer, Cause, Severity
 
 __all__ = [
@@ -16,8 +23,8 @@ __all__ = [
     "Cause",
     "Severity",
     "advice",
-    "at_a_cost",
     "command",
+    "commented_out",
     "count_of",
     "escape",
     "merge_unknown",

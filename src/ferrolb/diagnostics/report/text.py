@@ -37,10 +37,10 @@ def advice(text: str) -> str:
     return "# " + _SHELL_SYNTAX.sub("", escape(text).replace(";", ","))
 
 
-def at_a_cost(cost: str, *commands: str) -> tuple[str, ...]:
+def commented_out(side_effect: str, *commands: str) -> tuple[str, ...]:
     """Return a comment that names a drawback, then the commands, commented out."""
     lines = (line if line.startswith("#") else f"# {line}" for line in commands)
-    return (advice(f"{cost}:"), *lines) if commands else ()
+    return (advice(f"{side_effect}:"), *lines) if commands else ()
 
 
 def name_some(names: Iterable[object]) -> str:

@@ -50,7 +50,7 @@ def pasted(do):
         {"serviceAllocation": {"serviceSelectors": [{"matchLabels": {"a": "b"}}]}},
     ],
 )
-def test_only_a_single_pool_is_chosen_without_a_price(run, closed):
+def test_only_a_single_pool_is_chosen_without_a_side_effect(run, closed):
     do = do_of(run, FULL, pool("public", "10.0.0.64/30", **closed), waiting("new"))
     assert not pasted(do)
     assert "add addresses" in do[0]
@@ -58,13 +58,13 @@ def test_only_a_single_pool_is_chosen_without_a_price(run, closed):
     assert pasted(do_of(run, pool("lan", f"{IP}/31", **closed), waiting("new")))
 
 
-def test_the_page_offers_a_priced_command_only_as_a_comment(tmp_path):
+def test_the_page_offers_a_command_with_side_effects_only_as_a_comment(tmp_path):
     text = Saved(tmp_path, *OURS, FULL, PUBLIC, waiting("new")).text("service", "default/new")
     assert "# kubectl annotate -n default service/new metallb.io/address-pool=public" in text
 
 
 @pytest.mark.parametrize(("peers", "is_pasted"), [(["a"], True), (["a", "b"], False)])
-def test_only_a_single_router_gets_a_pool_without_a_price(run, peers, is_pasted):
+def test_only_a_single_router_gets_a_pool_without_a_side_effect(run, peers, is_pasted):
     routers = [peer_object(name, address=f"10.0.0.{250 + n}") for n, name in enumerate(peers)]
     far = [
         pool("far", "10.7.0.0/30"),
@@ -75,7 +75,7 @@ def test_only_a_single_router_gets_a_pool_without_a_price(run, peers, is_pasted)
     assert ("BGPAdvertisement" in do[-1], bool(pasted(do))) == (True, is_pasted)
 
 
-def test_a_misplaced_pool_that_is_open_to_all_has_a_price(run):
+def test_a_misplaced_pool_that_is_open_to_all_has_a_side_effect(run):
     stray = merge(pool("dmz", "10.0.0.64/30"), {"metadata": {"namespace": "default"}})
     do = json.loads(run([*OURS, stray], "explain", "pool/dmz", "-ojson").text)["do"]
     assert (pasted(do), "may expose any Service" in do[0]) == ([], True)

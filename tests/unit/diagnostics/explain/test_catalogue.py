@@ -54,8 +54,8 @@ def fields_of(step):
             return {"fix"}
         case Offer(otherwise) | Run(Harmless(), otherwise):
             return {"fix"} | fields_of(otherwise)
-        case Run(price, otherwise):
-            return {"fix"} | fields_of(price) | fields_of(otherwise)
+        case Run(side_effect, otherwise):
+            return {"fix"} | fields_of(side_effect) | fields_of(otherwise)
     return {name.partition(".")[0] for _, name, _, _ in Formatter().parse(step) if name} - {"or"}
 
 

@@ -134,8 +134,8 @@ def test_node_outside_the_subnet_leads_to_the_annotation(ask):
     objects = [*MODERN, sticky, SECOND, *served("web", "10.1.0.8"), modern("n2", interfaces=[ETH1])]
     answer = ask(objects, "explain", "default/web")
     assert answer["code"] == "outsideSubnets"
-    price, command = answer["do"]
-    assert "may move other addresses" in price
+    side_effect, command = answer["do"]
+    assert "may move other addresses" in side_effect
     assert "l2advertisement/everything ferrolb.io/nodes=in-subnet" in command
 
 

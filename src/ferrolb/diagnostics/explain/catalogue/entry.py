@@ -12,7 +12,7 @@ from typing_extensions import override
 
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.remedy import Remedy
-from ferrolb.diagnostics.report import Cause, Severity, advice, at_a_cost, name_some
+from ferrolb.diagnostics.report import Cause, Severity, advice, commented_out, name_some
 from ferrolb.model import ObjectRef, quote, quote_short, quote_some
 
 if TYPE_CHECKING:
@@ -79,7 +79,7 @@ class Look:
 
 @dataclass(frozen=True, slots=True)
 class Harmless:
-    """The claim that commands have no price, in the sense of `Remedy`, in any cluster."""
+    """The claim that commands have no side effect, in the sense of `Remedy`, in any cluster."""
 
     because: str
 
@@ -88,17 +88,17 @@ class Harmless:
 class Run:
     """A step that prints the commands in the finding's value `fix`, which change the cluster.
 
-    They are commented out below `price`, unless that is `Harmless`. If `fix` is empty, the step
-    `otherwise` is printed instead.
+    They are commented out below `side_effect`, unless that is `Harmless`. If `fix` is empty, the
+    step `otherwise` is printed instead.
     """
 
-    price: str | Harmless
+    side_effect: str | Harmless
     otherwise: str | ByHand = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Offer:
-    """Like `Run`, for commands whose price depends on the cluster: `fix` is a `Remedy`."""
+    """Like `Run`, for commands whose side effect depends on the cluster: `fix` is a `Remedy`."""
 
     otherwise: str | ByHand | ForNodes = ""
 
@@ -311,8 +311,8 @@ def _lines(step: Step, values: Mapping[str, object]) -> tuple[str, ...]:
             return _lines(otherwise, values)
         case Look() | Run(Harmless()):
             return tuple(_items(values["fix"]))
-        case Run(price):
-            return at_a_cost(_fill(str(price), values), *_items(values["fix"]))
+        case Run(side_effect):
+            return commented_out(_fill(str(side_effect), values), *_items(values["fix"]))
         case Offer():
             opening = "alternatively, this" if values["or"] else "this"
             return cast("Remedy", values["fix"]).lines(opening)

@@ -130,7 +130,7 @@ def _request(decisions: Decisions, service: Service, *, name: str, value: str) -
     edit = Edit(service, is_respelling=True).without_field().with_annotations({instead: listed})
     is_met = {*ips} <= {*service.addresses_in_status}
     if decisions.view.index.pool_of(ips) is None:
-        edit = edit.costing(f"needs one pool with {listed}")
+        edit = edit.with_side_effect(f"needs one pool with {listed}")
     return (of_cluster.LEFT_REQUEST if is_met else of_cluster.LEFT_REQUEST_UNMET)(
         service=service.key,
         annotation=name,

@@ -1,30 +1,28 @@
-"""The README's table, which repeats five rows of the benchmarks."""
+"""The README's table, which repeats some rows of the benchmarks."""
 
 import re
 from collections.abc import Iterator, Sequence
-from statistics import median_high
+from functools import partial
 from typing import Final
+
+from scripts.version import released_code
 
 from bench.planned.results import Sample
 from bench.planned.table import lost_requests, versions_of
 from bench.saved import Run
-from bench.tables import median_cells, table_row
+from bench.tables import span, table_row, values_of, winner_of
 from bench.trial import Product
 from bench.versions import Version, only_name
 
 _SECTION: Final = re.compile(r"(?<=<!-- figures -->\n).*?(?=<!-- end of figures -->)", re.DOTALL)
-_REBOOTS: Final = {
-    "Cluster": "[Rolling reboots](docs/benchmarks.md#planned-work) of all nodes: requests that "
-    "fail on layer 2, with the default traffic policy `Cluster`",
-    "Local": "The same with the policy `Local`",
-}
+_SETTINGS: Final = {"defaults": "default settings", "manual": "production settings"}
 
 
 def with_figures(readme: str, run: Run, planned: Sequence[Sample]) -> str:
     """Return the README with the table between its markers."""
     ours, theirs = _names(run, planned)
-    head = ["measured in test clusters on two cores", f"FerroLB {ours}", f"MetalLB {theirs}"]
-    lines = [table_row(head), "|---|---|---|", *map(table_row, _rows(run, planned))]
+    head = ["test (less is better)", f"FerroLB {ours}", f"MetalLB {theirs}", "better"]
+    lines = [table_row(head), "|---" * len(head) + "|", *map(table_row, _rows(run, planned))]
     table = "\n".join(lines)
     return _SECTION.sub(lambda _: f"\n{table}\n\n", readme)
 
@@ -36,37 +34,48 @@ def _names(run: Run, planned: Sequence[Sample]) -> tuple[str, str]:
     theirs += versions_of(planned, Product.METALLB)
     table = "the README's table"
     release, _, _manifest = only_name(theirs, table=table).partition(" (")
-    return only_name(ours, table=table), release
+    return only_name(map(_labelled, ours), table=table), release
+
+
+def _labelled(version: Version) -> Version:
+    """Name the newest release that has the measured code. Any other code is a pre-release."""
+    releases = {code: name for name, code in released_code().items()}
+    pre_release = f"{version.name.removesuffix('-dev')} pre-release"
+    return version._replace(name=releases.get(version.source, pre_release))
 
 
 def _rows(run: Run, planned: Sequence[Sample]) -> Iterator[list[str]]:
-    yield [
-        "A node with 200 layer-2 addresses dies: [time until the last has moved]"
-        "(docs/benchmarks.md), with FerroLB's default for physical machines",
-        *median_cells(run, "many", "ipv4_200_s"),
-    ]
-    for policy, label in _REBOOTS.items():
-        ours, prepared, theirs = (
-            _lost_in_reboots(planned, column, policy)
-            for column in ("defaults", "manual", "metallb")
+    yield _row(
+        "Time to move 200 layer-2 addresses off a dead physical node",
+        *values_of(run, "many", "ipv4_200_s"),
+        unit="s",
+    )
+    yield _row(
+        "Layer-2 connections that break when the speakers restart",
+        *values_of(run, "connections", "rollout_broken"),
+        unit="of 50",
+    )
+    for policy in ("Cluster", "Local"):
+        lost = partial(
+            lost_requests, planned, event="night", protocol="l2", policy=policy, family=4
         )
-        yield [
-            label,
-            f"{ours}, or {prepared} with [the production settings](docs/production.md)",
-            theirs,
-        ]
-    yield [
-        "The *speakers*, which announce the addresses, restart: "
-        "[layer-2 connections that break](docs/benchmarks.md), of 50",
-        *median_cells(run, "connections", "rollout_broken"),
-    ]
-    yield [
-        f"A cluster has {run.circumstances.sizes.large_nodes:,} Nodes: "
-        "[one speaker's memory](docs/benchmarks.md)",
-        *median_cells(run, "large", "rss_mb"),
-    ]
+        for column, settings in _SETTINGS.items():
+            label = f"Failed requests in rolling reboots: traffic policy `{policy}`, {settings}"
+            yield _row(label, lost(column), lost("metallb"), unit="requests")
+    yield _row(
+        f"Memory of one speaker in a cluster of {run.circumstances.sizes.large_nodes:,} Nodes",
+        *values_of(run, "large", "rss_mb"),
+        unit="MB",
+    )
 
 
-def _lost_in_reboots(planned: Sequence[Sample], column: str, policy: str) -> str:
-    totals = lost_requests(planned, column, "night", protocol="l2", policy=policy, family=4)
-    return str(median_high(totals)) if totals else "not measured"
+def _row(label: str, ours: Sequence[float], theirs: Sequence[float], *, unit: str) -> list[str]:
+    better = (winner_of(ours, theirs) or "tie") if ours and theirs else ""
+    return [label, _cell(ours, unit), _cell(theirs, unit), better]
+
+
+def _cell(values: Sequence[float], unit: str) -> str:
+    if not values:
+        return "not measured"
+    runs = "1 run" if len(values) == 1 else f"{len(values)} runs"
+    return f"{span(values)} {unit} ({runs})"

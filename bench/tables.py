@@ -32,13 +32,7 @@ class _Line:
     @property
     def winner(self) -> Product | None:
         """None unless the samples show a difference."""
-        if self.row.is_control or not (self.ours and self.theirs):
-            return None
-        if _is_clearly_less(self.ours, self.theirs):
-            return Product.FERROLB
-        if _is_clearly_less(self.theirs, self.ours):
-            return Product.METALLB
-        return None
+        return None if self.row.is_control else winner_of(self.ours, self.theirs)
 
     def comparison(self) -> list[str]:
         """Return the cells for both products, the ratio and the winner."""
@@ -74,13 +68,27 @@ def detail_table(run: Run, case: str) -> str:
     return _table(_title(run, case), lines) + _loss_reasons(lines)
 
 
-def median_cells(run: Run, case: str, figure: str) -> list[str]:
-    """Return FerroLB's and MetalLB's figure of one row, without their ranges."""
+def values_of(run: Run, case: str, figure: str) -> tuple[list[float], list[float]]:
+    """Return FerroLB's and MetalLB's value of one row in each run."""
     line = _line(run, case, figure)
-    return [
-        _cell([median(values)], line.row.unit) if values else "not measured"
-        for values in (line.ours, line.theirs)
-    ]
+    return line.ours, line.theirs
+
+
+def winner_of(ours: Sequence[float], theirs: Sequence[float]) -> Product | None:
+    """Return the product whose values are less, or None unless they show a difference."""
+    if not (ours and theirs):
+        return None
+    if _is_clearly_less(ours, theirs):
+        return Product.FERROLB
+    if _is_clearly_less(theirs, ours):
+        return Product.METALLB
+    return None
+
+
+def span(values: Sequence[float]) -> str:
+    """Return the range of the values, or one number if they are alike."""
+    least, most = _number(min(values)), _number(max(values))
+    return least if least == most else f"{least} to {most}"
 
 
 def table_row(cells: Sequence[str]) -> str:

@@ -1,11 +1,10 @@
 """Which versions the figures of a table belong to."""
 
-import hashlib
 from collections.abc import Iterable
 from pathlib import Path
 from typing import NamedTuple
 
-from scripts.version import build_version
+from scripts.version import build_version, code_digest
 
 import ferrolb
 from bench.programs import BenchError
@@ -34,8 +33,7 @@ def present_version() -> Version:
     if is_changed:
         major, minor, _ = name.split(".")
         name = f"{major}.{int(minor) + 1}.0-dev"
-    source = _source(Path(ferrolb.__file__).parent)
-    return Version(name, hashlib.sha256(source).hexdigest()[:12])
+    return Version(name, code_digest(Path(ferrolb.__file__).parent))
 
 
 def only_name(versions: Iterable[Version], *, table: str) -> str:
@@ -49,7 +47,3 @@ def only_name(versions: Iterable[Version], *, table: str) -> str:
         names = " and ".join(f"{name} ({source})" for name, source in different)
         raise MixedVersionsError(f"{table} would mix {names}: measure all its rows again")
     return different[0].name if different else "(not measured)"
-
-
-def _source(package: Path) -> bytes:
-    return b"".join(path.read_bytes() for path in sorted(package.rglob("*.py")))

@@ -1,8 +1,8 @@
 """Check the documentation: check_docs.py [ROOT]. Part of `make check`.
 
 Every link of a Markdown file leads to a file, and to a heading of it where it names one. Every file
-of the repository that documentation, code or configuration names is there. The README names every
-page below `docs/`.
+of the repository that documentation, code or configuration names is there. The contents page lists
+every page below `docs/`. The pages that people read first are not crowded with links.
 """
 
 import re
@@ -32,11 +32,26 @@ _EXAMPLES: Final = "tests/tools/scripts"
 _TEMPLATES: Final = "bench"
 """Markdown here becomes a part of a page below `docs/`, and its links count from there."""
 
+_CONTENTS: Final = "docs/contents.md"
+_ENTRY_PAGES: Final = (
+    "README.md",
+    "docs/tutorial.md",
+    "docs/install.md",
+    "docs/production.md",
+    "docs/openshift.md",
+    "docs/troubleshooting.md",
+)
+_WORDS_PER_LINK: Final = 50
+_MOST_LINKS_IN_README: Final = 50
+_TARGET: Final = re.compile(r"\]\([^)]*\)")
+_TABLE_ROW: Final = re.compile(r"^\|.*", re.MULTILINE)
+_COMMENT: Final = re.compile(r"<!--.*?-->", re.DOTALL)
+
 
 def main(arguments: list[str]) -> int:
     """Print the problems, a line each; return the exit status."""
     root = Path(arguments[0] if arguments else Path(__file__).parent.parent).resolve()
-    checks = (dead_links, missing_files, unlisted_pages)
+    checks = (dead_links, missing_files, unlisted_pages, crowded_pages)
     problems = sorted({problem for check in checks for problem in check(root)})
     for problem in problems:
         sys.stderr.write(f"error: {problem}\n")
@@ -68,12 +83,32 @@ def missing_files(root: Path) -> Iterator[str]:
 
 
 def unlisted_pages(root: Path) -> Iterator[str]:
-    """Yield the pages below `docs/` that the README does not link to."""
-    readme = root / "README.md"
-    listed = {(root / unquote(link).partition("#")[0]).resolve() for link in _links(readme)}
+    """Yield the pages below `docs/` that the contents page does not link to."""
+    contents = root / _CONTENTS
+    paths = (unquote(link).partition("#")[0] for link in _links(contents))
+    listed = {contents, *((contents.parent / path).resolve() for path in paths)}
     for file in _files(root):
         if file.suffix == ".md" and root / "docs" in file.parents and file not in listed:
-            yield f"README.md: no link to {file.relative_to(root)}"
+            yield f"{_CONTENTS}: no link to {file.relative_to(root)}"
+
+
+def crowded_pages(root: Path) -> Iterator[str]:
+    """Yield the entry pages that have too many links, with or without their tables."""
+    for name in (name for name in _ENTRY_PAGES if (root / name).exists()):
+        prose = _COMMENT.sub("", _FENCE.sub("", (root / name).read_text(encoding="utf-8")))
+        for text, where in ((prose, ""), (_TABLE_ROW.sub("", prose), " outside tables")):
+            links, words = _count_links_and_words(text)
+            if links * _WORDS_PER_LINK > words:
+                limit = f"the limit is one for every {_WORDS_PER_LINK} words"
+                yield f"{name}: {links} links in {words} words{where}; {limit}"
+        links, _ = _count_links_and_words(prose)
+        if name == "README.md" and links > _MOST_LINKS_IN_README:
+            yield f"{name}: {links} links; the limit is {_MOST_LINKS_IN_README}"
+
+
+def _count_links_and_words(prose: str) -> tuple[int, int]:
+    text, links = _TARGET.subn("", prose)
+    return links, sum(any(map(str.isalnum, word)) for word in text.split())
 
 
 @cache

@@ -1,8 +1,8 @@
 """Make a release: release.py VERSION PART...; `make release VERSION=1.2.3` runs it.
 
 Commits the newest libraries and the new version, runs the parts that this tree has not passed,
-and tags only when all have. It refuses while any other long suite is failing. A second call
-resumes. It pushes nothing.
+and tags only when all have. It refuses while any other long suite is failing, and if the
+README's figures were measured with other code. A second call resumes. It pushes nothing.
 """
 
 import os
@@ -34,6 +34,7 @@ from run_parts import Part, parse_part, run_parts, say
 from version import (
     CHART,
     IMAGE_FILES,
+    RELEASED_CODE,
     RELEASED_DIGEST,
     RELEASED_VALUES,
     ROOT,
@@ -41,12 +42,16 @@ from version import (
     image_name,
     last_release,
     manifest_for,
+    record_released_code,
     set_chart_version,
     set_version,
     source_digest,
 )
 
 _VERSION: Final = re.compile(r"\.".join(["(0|[1-9][0-9]{0,8})"] * 3))
+_README: Final = ROOT / "README.md"
+_MEASURED: Final = re.compile(r"<!-- figures -->\s+\|[^|]*\| FerroLB ([^|]+) \|")
+"""The version in the head of the README's table."""
 
 
 class ReleaseError(Exception):
@@ -112,7 +117,7 @@ def _check_long_suites(parts: Sequence[Part]) -> None:
     if names := " ".join(failing_suites(apart_from=parts)):
         raise ReleaseError(
             f"the latest result of these long suites is FAILED: {names}\n"
-            f'  Mend the cause, and run: make test-long SUITE="{names}"'
+            f'  Fix the cause, and run: make test-long SUITE="{names}"'
         )
 
 
@@ -130,6 +135,7 @@ def _commit_version(version: str) -> None:
     """Make the tree what will be released, but for the date. The fragments stay until then."""
     values = RELEASED_VALUES / f"{version}.yaml"
     files = [CHANGELOG, *IMAGE_FILES, CHART / "Chart.yaml", values, VERSION_FILE, RELEASED_DIGEST]
+    files += [RELEASED_CODE, _README]
     with _rollback_on_failure(files):
         write_section(version, UNRELEASED)
         for path in IMAGE_FILES:
@@ -138,9 +144,32 @@ def _commit_version(version: str) -> None:
         shutil.copyfile(CHART / "values.yaml", values)
         set_version(VERSION_FILE, version)
         RELEASED_DIGEST.write_text(f"{source_digest()}\n", encoding="utf-8")
+        _label_figures(version)
         if results.uncommitted_changes():
             git("add", "--", *files)
             git("commit", "--message", f"Prepare the release of {version}")
+
+
+def _label_figures(version: str) -> None:
+    """Give the README's table this version, which it gets only if this code was measured."""
+    record_released_code(version)
+    if subprocess.run(["make", "docs"], cwd=ROOT, check=False).returncode:
+        raise ReleaseError("make docs failed, so the README's table may be outdated")
+    measured = measured_version()
+    if measured != version and os.environ.get("OLD_FIGURES") != "1":
+        raise ReleaseError(
+            f"the README's figures are of FerroLB {measured}, not of the code of {version}\n"
+            '  Run make bench and make bench ARGS="--case planned", and commit the results.\n'
+            "  To release the table with its present label instead, add OLD_FIGURES=1."
+        )
+
+
+def measured_version() -> str:
+    """Return the version of FerroLB that the README's table names."""
+    found = _MEASURED.search(_README.read_text(encoding="utf-8"))
+    if not found:
+        raise ReleaseError("README.md has no table of figures that names FerroLB's version")
+    return found[1]
 
 
 def _commit_and_tag(version: str, reruns: list[str]) -> None:

@@ -1,6 +1,8 @@
-"""Sphinx's settings for `make site`. The README is the home page, and its table the navigation."""
+"""Sphinx's settings for `make site`. The README is the home page and docs/contents.md the menu."""
 
+import posixpath
 import re
+from pathlib import Path
 from typing import Final
 
 from sphinx.application import Sphinx
@@ -20,16 +22,30 @@ html_static_path = ["site.css"]
 html_css_files = ["site.css"]
 html_copy_source = html_show_copyright = html_use_index = False
 
-_ROW: Final = re.compile(r"^\| (.+?) \| (\[.+) \|$", re.MULTILINE)
+_CONTENTS: Final = "docs/contents.md"
 _PAGE: Final = re.compile(r"\]\(([^)#]+)\.md\)")
 
 
-def _add_navigation(_app: Sphinx, name: str, source: list[str]) -> None:
+def _toctree(pages: list[str], caption: str = "") -> str:
+    options = [":hidden:", f":caption: {caption}"] if caption else [":hidden:"]
+    return "\n".join(["", "```{toctree}", *options, "", *pages, "```", ""])
+
+
+def _navigation(root: Path) -> str:
+    """Return a group of pages for each section of the contents page."""
+    _, *sections = (root / _CONTENTS).read_text(encoding="utf-8").split("\n## ")
+    groups = [_toctree([_CONTENTS.removesuffix(".md")])]
+    for section in sections:
+        caption, _, links = section.partition("\n")
+        pages = [posixpath.normpath(f"docs/{page}") for page in _PAGE.findall(links)]
+        groups.append(_toctree(pages, caption))
+    return "".join(groups)
+
+
+def _add_navigation(app: Sphinx, name: str, source: list[str]) -> None:
     """Give Sphinx its table of contents, for which plain Markdown has no notation."""
     if name == root_doc:
-        for part, links in _ROW.findall(source[0].partition("\n## Manual\n")[2]):
-            pages = "\n".join(_PAGE.findall(links))
-            source[0] += f"\n```{{toctree}}\n:hidden:\n:caption: {part}\n\n{pages}\n```\n"
+        source[0] += _navigation(Path(app.srcdir))
     elif name == "changes/README":
         source[0] = "---\norphan: true\n---\n" + source[0]
 

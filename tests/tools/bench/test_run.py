@@ -162,7 +162,7 @@ def test_results_of_other_code_or_sizes_and_damaged_files_are_not_used(bench, mo
         path.write_text("{")
     bench.run("--quick")
     assert bench.measured == everything
-    monkeypatch.setattr(versions, "_source", lambda _: b"changed")
+    monkeypatch.setattr(versions, "code_digest", lambda _: "changed")
     bench.run("--quick")
     assert bench.measured == everything
 

@@ -62,7 +62,7 @@ def test_a_worse_median_is_marked_and_listed(measure, ours, cells):
 def test_a_run_resumes_and_new_code_repeats_only_ferrolbs_half(measure, monkeypatch):
     assert measure([harm(), None, harm()])[1].exit_code == 1
     assert measure([harm()])[0] == ["FerroLB"]
-    monkeypatch.setattr(versions, "_source", lambda _: b"changed")
+    monkeypatch.setattr(versions, "code_digest", lambda _: "changed")
     assert measure(3 * [harm()])[0] == 3 * ["FerroLB"]
     assert measure([], "--anew", "--product=metallb")[0] == 3 * ["MetalLB"]
 

@@ -1,5 +1,6 @@
 """`make release` and the tags of builds, in a repository that each test makes for itself."""
 
+import json
 import re
 import shutil
 import sys
@@ -7,6 +8,7 @@ from datetime import UTC, datetime
 
 import pytest
 from tests.support.small_repository import (
+    FIGURES,
     ROOT,
     add_results,
     commit,
@@ -91,6 +93,45 @@ def test_release_refreshes_the_pins_before_its_tests_but_not_when_it_resumes(rep
 def test_release_is_refused_if_the_pins_cannot_be_refreshed(repository):
     set_recipe(repository, "lock", "echo half > requirements/run.txt; false")
     assert "make lock failed" in refusal(repository, "2.0.0")
+
+
+def code_digest(folder):
+    program = "from scripts.version import code_digest; print(code_digest())"
+    return run(folder, sys.executable, "-c", program).stdout.strip()
+
+
+def test_figures_that_were_measured_before_the_release_get_its_version(repository):
+    measured = code_digest(repository)
+    run(repository, "make", *RELEASE)
+    assert git(repository, "show", "v2.0.0:README.md") == FIGURES.format("2.0.0").strip()
+    assert code_digest(repository) == measured
+
+    commit(repository, {"src/ferrolb/fix.py": "fixed = True\n"})
+    run(repository, "make", "release", "VERSION=2.0.1")
+    recorded = json.loads(git(repository, "show", "v2.0.1:scripts/released_code.json"))
+    assert recorded == {"2.0.0": measured, "2.0.1": code_digest(repository)}
+    assert recorded["2.0.1"] != measured
+
+
+@pytest.mark.parametrize("label", ["2.0.0-dev", "2.0.0 pre-release", "1.9.0"])
+def test_release_is_refused_if_the_figures_are_of_other_code(repository, label):
+    commit(repository, {"README.md": FIGURES.format(label)})
+    set_recipe(repository, "docs", "true")
+    assert f"figures are of FerroLB {label}, not of" in refusal(repository, "2.0.0")
+
+
+def test_old_figures_are_released_on_request_and_keep_their_label(repository):
+    set_recipe(repository, "docs", "true")
+    run(repository, "make", *RELEASE, "OLD_FIGURES=1")
+    assert "| FerroLB 1.0.0 pre-release |" in git(repository, "show", "v2.0.0:README.md")
+
+
+@pytest.mark.parametrize(
+    ("recipe", "message"), [("false", "make docs failed"), (": > README.md", "has no table")]
+)
+def test_release_is_refused_if_the_table_cannot_be_written(repository, recipe, message):
+    set_recipe(repository, "docs", recipe)
+    assert message in refusal(repository, "2.0.0")
 
 
 def test_changelog_has_the_fragments_by_kind_and_the_newest_release_first(repository):

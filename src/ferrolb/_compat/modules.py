@@ -173,6 +173,7 @@ _MOVED: Final = {
     **_renamed("platform.net", links="interfaces"),
     **_renamed("decisions.election", marks="metadata"),
     **_renamed("speaker.members", reunion="partition_recovery"),
+    **_renamed("decisions.config", slips="typos"),
 }
 """The new path of each moved module or package, by its old path; both omit `ferrolb.`.
 

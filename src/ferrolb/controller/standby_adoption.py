@@ -70,8 +70,10 @@ class StandbyAdoption:
         left, self._changed, self._illegal = self._changed | self._illegal, set(), set()
         self._is_finished = True
         services = [*filter(None, map(self._drop, sorted(left)))]
-        rivals = {key for service in services for key in self._engine.holders_of_status(service)}
-        services += filter(None, map(self._drop, sorted(rivals)))
+        conflicting = {
+            key for service in services for key in self._engine.holders_of_status(service)
+        }
+        services += filter(None, map(self._drop, sorted(conflicting)))
         self._engine.adopt_some(services)
         return len(services)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.announce import Hindrance
+from ferrolb.decisions.announce import Impairment
 from ferrolb.model import (
     MAINTENANCE_ANNOTATION,
     EventNote,
@@ -60,7 +60,7 @@ class MaintenanceReporter:
         self._kept = kept
         self._follows_pods = follows_pods
         self._changed = asyncio.Event()
-        self._in_force = Hindrance.NONE
+        self._in_force = Impairment.NONE
 
     def set_view(self, view: View) -> None:
         """Read from `view` whether this node is in maintenance, and schedule a new report."""
@@ -83,10 +83,10 @@ class MaintenanceReporter:
         """Update the Node's maintenance event, and log it if it is new."""
         obj = self._nodes.get(("", self._node))
         text = None if obj is None else obj.metadata.maintenance
-        if is_maintenance(text) and self._in_force is not Hindrance.MAINTENANCE:
+        if is_maintenance(text) and self._in_force is not Impairment.MAINTENANCE:
             return  # no decision has used it yet
         note = None if text is None else explain(text, sorted(self._kept()))
-        if note is None and self._in_force is Hindrance.CORDONED:
+        if note is None and self._in_force is Impairment.CORDONED:
             note = self._explain_cordon()
         if note is None or obj is None:
             self._recorder.end(MAINTENANCE_ANNOTATION)

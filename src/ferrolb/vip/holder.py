@@ -126,7 +126,7 @@ class Holder:
             shortens_hangs=False,
             budget=budget,
             chance=chance,
-            # a node outside the gossip is a rival for a held address, and otherwise a foreign host
+            # a node outside the gossip is a claimant of a held address, otherwise a foreign host
             node_at=lambda mac: node_at(mac) if self.held else None,
             now=now,
         )

@@ -9,10 +9,10 @@ from tests.support.ownership.stored import read
 
 from ferrolb.decisions.failover import Ownership, as_successor, rules, turns
 from ferrolb.decisions.failover.batches import Batches
+from ferrolb.decisions.failover.claimant_search import ClaimantSearch
 from ferrolb.decisions.failover.dependencies import EchoTarget
 from ferrolb.decisions.failover.groups import Groups
 from ferrolb.decisions.failover.inbox import Inbox
-from ferrolb.decisions.failover.rivals import RivalSearch
 from ferrolb.decisions.failover.states import Owning
 from ferrolb.decisions.failover.watch import EchoMonitor
 from ferrolb.protocols.arp_ndp import Announcer
@@ -138,7 +138,7 @@ REMOVALS = {
     "a split group follows at once": _around(Groups, "_splits_group", lambda *_: False),
     "no detours": _around(Detours, "try_next", lambda *_: []),
     "no turns": patch.object(turns, "TURN_S", 1e6),
-    "no probes for rivals": _around(RivalSearch, "reset_backoff", lambda *_, **__: None),
+    "no probes for rivals": _around(ClaimantSearch, "reset_backoff", lambda *_, **__: None),
     "no new owner is sought": _around(as_successor, "seek_new_owner", lambda *_: False),
     "no stand-in probes a new address": _around(rules, "_check_withheld", lambda *_: None),
 }

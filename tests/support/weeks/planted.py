@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from tests.support.weeks.outcome import Fault
 
-from ferrolb.decisions.announce import Advertise, entrance, sharers
+from ferrolb.decisions.announce import Advertise, election, sharers
 from ferrolb.decisions.failover import Ownership
 from ferrolb.platform import clock
 from ferrolb.protocols.arp_ndp import Announcer
@@ -49,7 +49,7 @@ def _late_withdrawal(monkeypatch):
 
 
 def _lasting_withdrawal(monkeypatch):
-    real = entrance.decide_routes
+    real = election.decide_routes
     advertised = set()
     withdrawals = {}
 
@@ -61,11 +61,11 @@ def _lasting_withdrawal(monkeypatch):
             withdrawals[node] = decision
         return withdrawals.get(node, decision)
 
-    monkeypatch.setattr(entrance, "decide_routes", decide_routes)
+    monkeypatch.setattr(election, "decide_routes", decide_routes)
 
 
 def _route_taken_back(monkeypatch):
-    real = entrance.decide_routes
+    real = election.decide_routes
     advertised = {}
     withdrawn_at = {}
 
@@ -77,7 +77,7 @@ def _route_taken_back(monkeypatch):
             return advertised[node]
         return decision
 
-    monkeypatch.setattr(entrance, "decide_routes", decide_routes)
+    monkeypatch.setattr(election, "decide_routes", decide_routes)
 
 
 def _withdrawal_without_the_port(monkeypatch):

@@ -39,7 +39,7 @@ class Speaker:
         self.name = name
         self.announced: dict[ServiceKey, InterfaceRule] = {}
         self.shares: dict[ServiceKey, dict[NodeName, Share]] = {}
-        self.rivals = {}
+        self.duplicates = {}
         self.reconciler = ServiceStatusReconciler(
             node=NodeName(name),
             statuses=api.watch(),
@@ -48,7 +48,7 @@ class Speaker:
             ),
             announced=self.announced.get,
             shares=lambda key: self.shares.get(key, {}),
-            report_rivals=self.rivals.__setitem__,
+            report_duplicates=self.duplicates.__setitem__,
         )
         self.owner = PodOwner(f"pod-{name}", f"uid-pod-{name}")
 
@@ -321,11 +321,11 @@ def test_repeated_foreign_changes_are_corrected_with_backoff(is_deleted):
         async with running(a):
             await asyncio.sleep(5)
             api.requests.clear()
-            rival = asyncio.create_task(undo(api))
+            duplicate = asyncio.create_task(undo(api))
             await asyncio.sleep(60)
             # at 0, 0.5, 1.5, 3.5 ... s; what is deleted costs two or three requests each time
             assert 6 <= api.requests.total() <= (27 if is_deleted else 9)
-            rival.cancel()
+            duplicate.cancel()
             await asyncio.sleep(60)
         (obj,) = api.of("web")
         assert "interfaces" not in obj["status"]

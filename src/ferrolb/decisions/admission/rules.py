@@ -82,10 +82,10 @@ def _check_with_pools(kind: str, new: Json, existing: Existing) -> Decision:
 
 def _with_remedy(error: ConfigError) -> ConfigError:
     """Say how to replace the pool that a new one overlaps."""
-    if not error.rival or error.object.kind != POOL_KIND:
+    if not error.conflicts_with or error.object.kind != POOL_KIND:
         return error
     remedy = (
-        f"to replace {quote(error.rival)}, delete it and apply this pool again at once; "
+        f"to replace {quote(error.conflicts_with)}, delete it and apply this pool again at once; "
         "until then, advertisements for this pool do not announce those addresses"
     )
     return replace(error, cause=f"{error.cause}; {remedy}")

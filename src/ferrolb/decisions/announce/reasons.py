@@ -1,6 +1,6 @@
 """Why a node does not announce: what the election finds, and how users are told.
 
-The election finds a `NodeRule`, a `Hindrance` or a `WithholdReason`. Each belongs to one entry of
+The election finds a `NodeRule`, a `Impairment` or a `WithholdReason`. Each belongs to one entry of
 `REASONS`, which the decision log, the history, `plan`, `migrate check` and the web page read.
 """
 
@@ -35,7 +35,7 @@ class NodeRule(StrEnum):
     """The address is the InternalIP of another Node."""
 
 
-class Hindrance(IntEnum):
+class Impairment(IntEnum):
     """Why the election prefers other nodes to this one; a greater value ranks it lower."""
 
     NONE = 0
@@ -121,7 +121,7 @@ class Reason:
     """The stable identifier in the history."""
     word: str = ""
     """What the decision log notes about a node; "" if the reason is the Service's."""
-    found_as: tuple[NodeRule | Hindrance | WithholdReason, ...] = ()
+    found_as: tuple[NodeRule | Impairment | WithholdReason, ...] = ()
     phrase: str
     """Follows "because" in the history."""
     recovery: str = ""
@@ -227,7 +227,7 @@ REASONS: Final = (
     Reason(
         code="nodeNotReady",
         word="notReady",
-        found_as=(Hindrance.NOT_READY,),
+        found_as=(Impairment.NOT_READY,),
         phrase="{} was not ready",
         recovery="{} was ready again",
         forecast="{} is not ready",
@@ -236,7 +236,7 @@ REASONS: Final = (
     Reason(
         code="noInterface",
         word="noInterface",
-        found_as=(Hindrance.NO_INTERFACE,),
+        found_as=(Impairment.NO_INTERFACE,),
         phrase="{} could use none of the advertised interfaces",
         recovery="the interface of {} was usable again",
         forecast="{} has none of the named interfaces",
@@ -253,7 +253,7 @@ REASONS: Final = (
     Reason(
         code="nodeNotServing",
         word="notServing",
-        found_as=(Hindrance.NOT_SERVING, Hindrance.RECOVERING, WithholdReason.NODE_NOT_SERVING),
+        found_as=(Impairment.NOT_SERVING, Impairment.RECOVERING, WithholdReason.NODE_NOT_SERVING),
         phrase="{} had failed the forwarding check",
         recovery="{} served again",
         forecast="{} does not serve it",
@@ -262,7 +262,7 @@ REASONS: Final = (
     Reason(
         code="nodeStarting",
         word="starting",
-        found_as=(Hindrance.STARTING, WithholdReason.NODE_STARTING),
+        found_as=(Impairment.STARTING, WithholdReason.NODE_STARTING),
         phrase="the speaker on {} waited for its Node or its service proxy",
         recovery="{} and its service proxy were ready",
         forecast="{} is still starting",
@@ -270,7 +270,7 @@ REASONS: Final = (
     Reason(
         code="maintenance",
         word="maintenance",
-        found_as=(Hindrance.MAINTENANCE, WithholdReason.NODE_IN_MAINTENANCE),
+        found_as=(Impairment.MAINTENANCE, WithholdReason.NODE_IN_MAINTENANCE),
         phrase="{} was in maintenance",
         recovery="the maintenance of {} had ended",
         forecast="{} would be in maintenance",
@@ -279,7 +279,7 @@ REASONS: Final = (
     Reason(
         code="maintenance",
         word="cordoned",
-        found_as=(Hindrance.CORDONED,),
+        found_as=(Impairment.CORDONED,),
         phrase="{} was cordoned",
         recovery="{} was uncordoned",
         forecast="{} would be cordoned",
@@ -297,7 +297,7 @@ REASONS: Final = (
     Reason(
         code="networkPluginRestarting",
         word="pluginRestarting",
-        found_as=(Hindrance.PLUGIN_RESTARTING, WithholdReason.NODE_PLUGIN_RESTARTING),
+        found_as=(Impairment.PLUGIN_RESTARTING, WithholdReason.NODE_PLUGIN_RESTARTING),
         phrase="the network plugin of {} was restarting",
         recovery="the network plugin of {} had restarted",
         forecast="the network plugin of {} is restarting",
@@ -392,12 +392,12 @@ REASONS: Final = (
 )
 """All reasons, by rank: if several apply to a node, the first is reported."""
 
-_BY_NAME: Final[dict[str | Hindrance, Reason]] = {
+_BY_NAME: Final[dict[str | Impairment, Reason]] = {
     name: reason for reason in REASONS for name in (reason.word or reason.code, *reason.found_as)
 }
 
 
-def reason_for(found: NodeRule | Hindrance | WithholdReason) -> Reason:
+def reason_for(found: NodeRule | Impairment | WithholdReason) -> Reason:
     """Return the entry for what the election has found."""
     return _BY_NAME[found]
 
@@ -410,5 +410,5 @@ def find_reason(name: str) -> Reason | None:
 def unlisted_reasons() -> list[str]:
     """Return what the election can find although `REASONS` lacks it; `make check` wants none."""
     listed = {repr(found) for reason in REASONS for found in reason.found_as}
-    possible = {repr(found) for found in (*NodeRule, *Hindrance, *WithholdReason) if found}
+    possible = {repr(found) for found in (*NodeRule, *Impairment, *WithholdReason) if found}
     return sorted(possible - listed)

@@ -24,7 +24,7 @@ class Manifest(NamedTuple):
     """What is remembered of a Service that holds an address, also after its deletion."""
 
     uid: str
-    wishes: int
+    request_hash: int
     """A hash of its sharing key and of the pool and addresses that it requests."""
     labels: Mapping[str, str] | None
     """None if there are too many to remember; they then count as unchanged."""
@@ -37,7 +37,7 @@ class Manifest(NamedTuple):
 
         Both manifests are compared with today's pools, so a new pool or priority is no change.
         """
-        if self.wishes != _request_hash(service):
+        if self.request_hash != _request_hash(service):
             return False
         if service.annotation(Annotation.ADDRESS_POOL) in pools.pools:
             return True

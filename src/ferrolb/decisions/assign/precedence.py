@@ -80,13 +80,13 @@ class Precedence:
             is_conflict = isinstance(checked, Refused) and checked.reason in _CONFLICTS
             if not (is_conflict and _requests_address(service, ip, pools)):
                 continue
-            rivals = {
+            conflicting = {
                 other
                 for other in allocator.holders(ip) - allocator.doubtful([ip]) - {key}
                 if request.claim.terms.conflicts_with(allocator.allocations[other].terms)
             }
-            if all(self._must_yield(other, to=key, ip=ip, pools=pools) for other in rivals):
-                yielding |= rivals
+            if all(self._must_yield(other, to=key, ip=ip, pools=pools) for other in conflicting):
+                yielding |= conflicting
         for other in sorted(yielding):
             allocator.put_in_doubt(other)
         return frozenset(yielding)

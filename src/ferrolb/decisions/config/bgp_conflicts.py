@@ -61,13 +61,13 @@ def preference_issue(
             f"invalid as path prepend {advertisement.as_path_prepend}: the same routes already "
             f"have asPathPrepend {other.as_path_prepend}. Select other nodes, peers or pools"
         )
-        return Issue("spec.asPathPrepend", text, cause=cause, rival=other.name)
+        return Issue("spec.asPathPrepend", text, cause=cause, conflicts_with=other.name)
     text = (
         f"invalid local preference {advertisement.local_pref}: local preferernce "
         f"{other.local_pref} was already set for the same type of BGP update. Check "
         "existing BGP advertisements with common pools and aggregation lengths"
     )
-    return Issue("spec.localPref", text, cause=cause, rival=other.name)
+    return Issue("spec.localPref", text, cause=cause, conflicts_with=other.name)
 
 
 def selects_pool(

@@ -144,7 +144,11 @@ class CommunityLedger:
     def conflicts(self, draft: CommunityDraft) -> list[Issue]:
         """Return an error for each alias of a Community object that another one already defines."""
         return [
-            Issue(f"spec.communities[{line}].name", duplicate_alias(name), rival=self._names[name])
+            Issue(
+                f"spec.communities[{line}].name",
+                duplicate_alias(name),
+                conflicts_with=self._names[name],
+            )
             for line, (name, _) in zip(draft.lines, draft.aliases, strict=True)
             if name in self._names
         ]

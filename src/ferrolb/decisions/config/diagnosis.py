@@ -12,7 +12,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.addresses import BadEntry, parse_entry
-from ferrolb.decisions.config.slips import SLIPS, Slip, odd_characters, plain, reversed_span
+from ferrolb.decisions.config.typos import TYPOS, Typo, odd_characters, plain, reversed_span
 from ferrolb.model import BadAddress, abbreviate, parse_address, quote
 
 if TYPE_CHECKING:
@@ -58,11 +58,11 @@ def explain_line(text: str) -> str:
     if entries := _split_ranges(typed):
         shown = [*entries[:_SHOWN], *(["..."] if len(entries) > _SHOWN else [])]
         return f"it has {len(entries)} entries in one; list each by itself: {', '.join(shown)}"
-    slips, mended = _repair(typed)
-    if _is_valid(mended):
+    typos, corrected = _repair(typed)
+    if _is_valid(corrected):
         odd = odd_characters(text)
-        wrong = [*([odd] if odd else []), *(slip.what for slip in slips)]
-        return f"it has {' and '.join(wrong)}; write {mended}"
+        wrong = [*([odd] if odd else []), *(typo.what for typo in typos)]
+        return f"it has {' and '.join(wrong)}; write {corrected}"
     return _explain_unmendable(typed.strip())
 
 
@@ -103,7 +103,7 @@ def _explain_address(text: str, *, is_list: bool) -> str:
         return f"it has {len(meant)} addresses; write only one"
     if len(meant) > len({":" in address for address in meant}):
         return f"it has {len(meant)} addresses; write one, or one IPv4 and one IPv6 address"
-    wrong = [odd_characters(text), *_address_slips(typed, is_several=len(meant) > 1)]
+    wrong = [odd_characters(text), *_address_typos(typed, is_several=len(meant) > 1)]
     mistakes = " and ".join(dict.fromkeys(filter(None, wrong))) or "a wrong or extra separator"
     return f"it has {mistakes}; write {','.join(meant)}"
 
@@ -116,13 +116,13 @@ def _guess_entries(text: str) -> tuple[AddressEntry, ...]:
     return tuple(entry for entry in parsed if not isinstance(entry, BadEntry))
 
 
-def _address_slips(text: str, *, is_several: bool) -> list[str]:
+def _address_typos(text: str, *, is_several: bool) -> list[str]:
     parts = re.split(r"[,;\s]+", text) if is_several else [text.lstrip(",;")]
     found = [
-        slip.what
+        typo.what
         for part in parts
-        for slip in _repair(part)[0]
-        if "prefix length" not in slip.what  # advice for pools, wrong for one address
+        for typo in _repair(part)[0]
+        if "prefix length" not in typo.what  # advice for pools, wrong for one address
     ]
     if re.search(r"(?<!/)/\s*\d|\s255\.", text):
         found.append("a prefix length or netmask")
@@ -148,28 +148,28 @@ def _is_valid(text: str) -> bool:
     return not isinstance(parse_entry(text), BadEntry)
 
 
-def _repair(text: str) -> tuple[list[Slip], str]:
+def _repair(text: str) -> tuple[list[Typo], str]:
     """Return the typing mistakes in an address range or prefix, and the corrected text."""
-    slips, mended = _apply(SLIPS, text)
-    for slip in list(slips):
-        others = [other for other in slips if other is not slip]
-        if _apply(others, text)[1] == mended:
-            slips = others
-    return slips, mended
+    typos, corrected = _apply(TYPOS, text)
+    for typo in list(typos):
+        others = [other for other in typos if other is not typo]
+        if _apply(others, text)[1] == corrected:
+            typos = others
+    return typos, corrected
 
 
-def _apply(slips: Sequence[Slip], text: str) -> tuple[list[Slip], str]:
+def _apply(typos: Sequence[Typo], text: str) -> tuple[list[Typo], str]:
     """Correct typos in an address range until it parses; return those found, and the new text."""
-    found: list[Slip] = []
+    found: list[Typo] = []
     is_valid = _is_valid(text)
-    for slip in slips:
+    for typo in typos:
         if is_valid:
             break
-        mended = slip.mend(text)
-        if mended != text:
-            found.append(slip)
-            text = mended
-            is_valid = _is_valid(mended)
+        corrected = typo.correct(text)
+        if corrected != text:
+            found.append(typo)
+            text = corrected
+            is_valid = _is_valid(corrected)
     return found, "".join(text.split()) if is_valid else text
 
 
@@ -179,9 +179,9 @@ def _split_ranges(text: str) -> list[str]:
         parts = [part for part in re.split(separator, text) if part.strip()]
         # an address and its netmask are no two entries
         if len(parts) > 1 and not parts[1].startswith("255."):
-            mended = list(takewhile(_is_valid, (_repair(part)[1] for part in parts)))
-            if len(mended) == len(parts):
-                return mended
+            corrected = list(takewhile(_is_valid, (_repair(part)[1] for part in parts)))
+            if len(corrected) == len(parts):
+                return corrected
     return []
 
 

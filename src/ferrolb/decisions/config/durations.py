@@ -6,7 +6,7 @@ import re
 from decimal import Decimal
 from typing import Final
 
-from ferrolb.decisions.config.slips import plain
+from ferrolb.decisions.config.typos import plain
 
 _UNITS: Final = {
     "ns": 1,

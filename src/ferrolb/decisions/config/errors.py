@@ -34,7 +34,7 @@ class Issue:
     message: str
     transient: bool = False
     cause: str = ""
-    rival: str = field(default="", compare=False)
+    conflicts_with: str = field(default="", compare=False)
 
     @property
     def text(self) -> str:
@@ -56,7 +56,7 @@ class ConfigError:
     message: str
     transient: bool = False
     cause: str = ""
-    rival: str = field(default="", compare=False)
+    conflicts_with: str = field(default="", compare=False)
     """The name of the object of the same kind with which it conflicts, if any."""
 
     @property
@@ -95,7 +95,7 @@ def errors_of(ref: ObjectRef, issues: list[Issue]) -> tuple[ConfigError, ...]:
             path=clip(issue.path, MAX_PATH_CHARS),
             message=clip(issue.message, MAX_MESSAGE_CHARS),
             transient=issue.transient,
-            rival=issue.rival,
+            conflicts_with=issue.conflicts_with,
             cause=clip(issue.cause, MAX_CAUSE_CHARS),
         )
         for issue in issues[:MAX_ERRORS_PER_OBJECT]

@@ -8,7 +8,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.diagnosis import explain_placeholder
-from ferrolb.decisions.config.slips import plain
+from ferrolb.decisions.config.typos import plain
 from ferrolb.model import quote, quote_some
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.errors import Issue
-from ferrolb.decisions.config.slips import plain
+from ferrolb.decisions.config.typos import plain
 from ferrolb.model import object_at, quote_short
 
 if TYPE_CHECKING:

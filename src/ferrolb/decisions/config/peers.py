@@ -119,14 +119,16 @@ def conflicting_peer(
     """
     known = list(nodes)
     for other in others:
-        is_rival = other.endpoint == peer.endpoint and not peer.is_twin_of(other)
-        if is_rival and _share_node(peer, other, known):
+        is_duplicate = other.endpoint == peer.endpoint and not peer.is_twin_of(other)
+        if is_duplicate and _share_node(peer, other, known):
             text = (
                 f"peer {_format_endpoint(peer)} already exists, FRR mode doesn't support duplicate "
                 "BGPPeers selecting the same node"
             )
             path = "spec.interface" if peer.address is None else "spec.peerAddress"
-            return Issue(path, text, cause=f"it is that of BGPPeer {other.name}", rival=other.name)
+            return Issue(
+                path, text, cause=f"it is that of BGPPeer {other.name}", conflicts_with=other.name
+            )
     return None
 
 

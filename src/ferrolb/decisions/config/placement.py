@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.path_annotations import own_annotations
-from ferrolb.decisions.config.slips import plain
+from ferrolb.decisions.config.typos import plain
 from ferrolb.model import quote_short
 
 if TYPE_CHECKING:

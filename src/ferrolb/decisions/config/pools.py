@@ -406,8 +406,8 @@ class PoolLedger:
                     f"{quote(holder.entries[line].text)} of {holder} have addresses in common"
                 )
                 path = f"spec.addresses[{draft.lines[index]}]"
-                rival = holder.name if other and holder.legacy == draft.legacy else ""
-                issues.append(Issue(path, text, cause=cause, rival=rival))
+                conflicts_with = holder.name if other and holder.legacy == draft.legacy else ""
+                issues.append(Issue(path, text, cause=cause, conflicts_with=conflicts_with))
         return issues
 
     def add(self, draft: PoolDraft, place: int) -> None:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.path_annotations import own_annotations
-from ferrolb.decisions.config.slips import plain
+from ferrolb.decisions.config.typos import plain
 from ferrolb.model import BadAddress, parse_address, quote_short, read_boolean
 
 if TYPE_CHECKING:

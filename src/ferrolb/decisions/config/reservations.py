@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.diagnosis import explain_address
-from ferrolb.decisions.config.slips import plain
+from ferrolb.decisions.config.typos import plain
 from ferrolb.model import (
     MAX_ADDRESS_COUNT,
     UNKNOWN_NAMESPACE,

@@ -204,7 +204,11 @@ class _Reviewer:
         conflicts: dict[str, list[Issue]] = {}
         for error in routes_in_force(inputs, self._accepted, self._twins).errors:
             issue = Issue(
-                error.path, error.message, transient=True, cause=error.cause, rival=error.rival
+                error.path,
+                error.message,
+                transient=True,
+                cause=error.cause,
+                conflicts_with=error.conflicts_with,
             )
             conflicts.setdefault(error.object.name, []).append(issue)
         for raw in _sort_oldest_first(objects.bgp_advertisements):

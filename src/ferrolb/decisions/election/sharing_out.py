@@ -52,11 +52,11 @@ def keep_apart(
     whichever other nodes fail. Which node announces an address now is ignored.
     """
     orders = [elect(ip, listed, scores=dict(scores)) for ip in addresses]
-    homes = share_out(orders, Counter())
+    preferred = share_out(orders, Counter())
     away = [
         [node for node in order if node in able]
-        for order, home in zip(orders, homes, strict=True)
-        if home not in able
+        for order, first in zip(orders, preferred, strict=True)
+        if first not in able
     ]
-    others = iter(share_out(away, Counter(homes)))
-    return tuple(home if home in able else next(others) for home in homes)
+    others = iter(share_out(away, Counter(preferred)))
+    return tuple(first if first in able else next(others) for first in preferred)

@@ -63,30 +63,30 @@ def _decide_as_elected(
 ) -> Announce | Withhold:
     """Announce, and keep the ownership record current for when all speakers use records again.
 
-    A node without the API server defers to a rival, whose view is newer. The rival must answer
-    probes and also be a gossip member, because a switch may answer probes for a dead node.
+    A node without the API server defers to a claimant, whose view is newer. The claimant must
+    answer probes and also be a gossip member, because a switch may answer probes for a dead node.
     """
     state = ev.announcement.state
     members = ev.view.members
-    rival = state.rival if isinstance(state, Elected | Deferring) else None
-    if rival is not None and not ctx.has_api and (members is None or rival.node in members):
-        target = ProbeTarget(rival.interface, ev.announcement.ip, rival.at)
+    claimant = state.claimant if isinstance(state, Elected | Deferring) else None
+    if claimant is not None and not ctx.has_api and (members is None or claimant.node in members):
+        target = ProbeTarget(claimant.interface, ev.announcement.ip, claimant.at)
         result = ctx.prober[target]
-        if result.answer == rival.mac:
+        if result.answer == claimant.mac:
             ev.dependencies.append(target)
-            ev.announcement.enter(Deferring(rival))
+            ev.announcement.enter(Deferring(claimant))
             return Withhold(reason=WithholdReason.NOT_OWNER)
         if result.is_pending:
             ev.dependencies.append(target)
         else:
-            rival = None
+            claimant = None
     # Two speakers with different views would overwrite the record in turns, so each waits.
     since = inf
     is_due = True
     if is_outbid and isinstance(state, Elected):
         since = min(state.outbid_since, ev.now)
         is_due = ev.wait_until(since + DISPUTE_S)
-    decision = announce(ctx, ev, election, Elected(inf if is_due else since, rival))
+    decision = announce(ctx, ev, election, Elected(inf if is_due else since, claimant))
     if is_due and isinstance(decision, Announce):
         take(ctx, ev, election)
     return decision

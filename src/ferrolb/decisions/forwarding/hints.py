@@ -21,29 +21,29 @@ ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 class Hint(NamedTuple):
     """A ready endpoint's node, and the nodes and zones that are to use the endpoint."""
 
-    home: str = ""
+    pod_node: str = ""
     nodes: Sequence[str] = ()
     zones: Sequence[str] = ()
 
 
 def confined_nodes(hints: Collection[Hint], zone_of: Callable[[str], str]) -> frozenset[NodeName]:
     """Return the nodes that use only their own endpoints. `hints` has all ready endpoints."""
-    by_node = _homes_by_name([(hint.home, hint.nodes) for hint in hints])
-    by_zone = _homes_by_name([(hint.home, hint.zones) for hint in hints])
-    homes = {hint.home for hint in hints if hint.home}
+    by_node = _pod_nodes_by_name([(hint.pod_node, hint.nodes) for hint in hints])
+    by_zone = _pod_nodes_by_name([(hint.pod_node, hint.zones) for hint in hints])
+    pod_nodes = {hint.pod_node for hint in hints if hint.pod_node}
     return frozenset(
-        NodeName(home)
-        for home in homes
-        if (by_node.get(home) or by_zone.get(zone_of(home))) == {home}
+        NodeName(pod_node)
+        for pod_node in pod_nodes
+        if (by_node.get(pod_node) or by_zone.get(zone_of(pod_node))) == {pod_node}
     )
 
 
-def _homes_by_name(endpoints: Sequence[tuple[str, Sequence[str]]]) -> dict[str, set[str]]:
+def _pod_nodes_by_name(endpoints: Sequence[tuple[str, Sequence[str]]]) -> dict[str, set[str]]:
     """Return where the endpoints for each node or zone are; nothing if one has no such hint."""
     found = defaultdict[str, set[str]](set)
-    for home, names in endpoints:
+    for pod_node, names in endpoints:
         if not names:
             return {}
         for name in names:
-            found[name].add(home)
+            found[name].add(pod_node)
     return found

@@ -19,7 +19,7 @@ class Path(IntEnum):
     LOCAL = auto()
 
 
-class Entrance(NamedTuple):
+class EntryPoint(NamedTuple):
     """Where traffic enters a node."""
 
     version: int
@@ -31,7 +31,7 @@ class Lane(NamedTuple):
 
     path: Path
     is_on_host: bool
-    entrance: Entrance
+    entry_point: EntryPoint
 
     def shorter(self) -> list[Lane]:
         """Return the lanes that need only a part of what this one needs."""
@@ -41,9 +41,9 @@ class Lane(NamedTuple):
 class Link(NamedTuple):
     """The part of a lane that leads to the Pods of one other node, such as a tunnel."""
 
-    home: NodeName
+    pod_node: NodeName
     is_on_host: bool
-    entrance: Entrance
+    entry_point: EntryPoint
 
 
 def with_shorter(lanes: Iterable[Lane]) -> set[Lane]:
@@ -51,7 +51,7 @@ def with_shorter(lanes: Iterable[Lane]) -> set[Lane]:
     return {each for lane in lanes for each in (lane, *lane.shorter())}
 
 
-def homes_of(endpoints: Endpoints, *, is_local: bool) -> frozenset[NodeName]:
+def pod_nodes_of(endpoints: Endpoints, *, is_local: bool) -> frozenset[NodeName]:
     """Return the nodes whose Pods get new connections.
 
     A proxy uses terminating Pods only if it has no ready one to choose.
@@ -61,11 +61,11 @@ def homes_of(endpoints: Endpoints, *, is_local: bool) -> frozenset[NodeName]:
     return endpoints.ready
 
 
-def path_through(node: NodeName, homes: frozenset[NodeName], *, is_local: bool) -> Path:
-    """Return where a node sends the traffic of a Service whose Pods are on `homes`."""
-    if node not in homes:
+def path_through(node: NodeName, pod_nodes: frozenset[NodeName], *, is_local: bool) -> Path:
+    """Return where a node sends the traffic of a Service whose Pods are on `pod_nodes`."""
+    if node not in pod_nodes:
         return Path.REMOTE
-    if is_local or len(homes) == 1:
+    if is_local or len(pod_nodes) == 1:
         return Path.LOCAL
     return Path.BOTH
 
@@ -79,7 +79,7 @@ class Target(NamedTuple):
     """Where its clients would reach this node; empty if nowhere."""
     port: int
     """The TCP port for probes; 0 if it gets none."""
-    homes: frozenset[NodeName]
+    pod_nodes: frozenset[NodeName]
     """The nodes with an endpoint that gets new connections."""
     is_local: bool = False
     """Whether its Service has `externalTrafficPolicy: Local`."""
@@ -101,7 +101,7 @@ class Target(NamedTuple):
     @property
     def shows_links(self) -> bool:
         """Whether its probes take all its links, if there are enough of them."""
-        return self.counts or len(self.homes) == 1
+        return self.counts or len(self.pod_nodes) == 1
 
     def counts_on(self, path: Path) -> bool:
         """Return whether failed probes can show a fault of a node that has this path to the Pods.
@@ -112,13 +112,13 @@ class Target(NamedTuple):
         return self.counts and path is not Path.LOCAL
 
     @property
-    def entrance(self) -> Entrance:
+    def entry_point(self) -> EntryPoint:
         """Where its traffic would enter this node."""
-        return Entrance(self.ip.version, self.interface)
+        return EntryPoint(self.ip.version, self.interface)
 
     def passes(self, node: NodeName) -> bool:
         """Return whether a healthy node forwards the address."""
-        return not self.is_local or node in self.homes
+        return not self.is_local or node in self.pod_nodes
 
     def admits(self, node: NodeName) -> bool:
         """Return whether a node may announce the address."""
@@ -126,13 +126,15 @@ class Target(NamedTuple):
 
     def path(self, node: NodeName) -> Path:
         """Return where a node sends the address's traffic."""
-        return path_through(node, self.homes, is_local=self.is_local or node in self.confined)
+        return path_through(node, self.pod_nodes, is_local=self.is_local or node in self.confined)
 
     def lane(self, node: NodeName) -> Lane:
         """Return the address's way through a node."""
-        return Lane(self.path(node), self.is_on_host, self.entrance)
+        return Lane(self.path(node), self.is_on_host, self.entry_point)
 
     def links(self, node: NodeName) -> frozenset[Link]:
         """Return the links from a node that the address's traffic may take."""
-        homes = () if self.path(node) is Path.LOCAL else self.homes - {node}
-        return frozenset(Link(home, self.is_on_host, self.entrance) for home in homes)
+        pod_nodes = () if self.path(node) is Path.LOCAL else self.pod_nodes - {node}
+        return frozenset(
+            Link(pod_node, self.is_on_host, self.entry_point) for pod_node in pod_nodes
+        )

@@ -88,7 +88,7 @@ class SurveyTrial(Trial):
     def _run(self) -> int:
         if self._is_lossy:
             return LONG_RUN
-        return min(STEADY * (len(self.target.homes) - 1), MAX_RUN)
+        return min(STEADY * (len(self.target.pod_nodes) - 1), MAX_RUN)
 
     def judge(self, reached: Set[Link]) -> None:
         """Update `works`, given the links that are known to work."""
@@ -101,7 +101,7 @@ class SurveyTrial(Trial):
             return self.batch(1)
         if not self.has_passed:
             is_thorough = self._control is not None or self.control_tries > FIRST_CONTROLS
-            if not is_thorough and len(self.target.homes) > 1 and self.misses < SILENT:
+            if not is_thorough and len(self.target.pod_nodes) > 1 and self.misses < SILENT:
                 return self.batch(1)  # one of its Pods may hang
             controls = 0 if self._control else self.control_tries
             return self.batch(SILENT - 1 if is_thorough else 1, controls=controls)

@@ -231,14 +231,14 @@ class Occupancy:
                 self._pool_of(holder),
                 cause=_cause(claim, holder, others),
             )
-        rivals = [
+        conflicting = [
             other for other in others if not terms.port_set.isdisjoint(holder.users[other].port_set)
         ]
-        if not rivals:
+        if not conflicting:
             return None
         taken = {
             port: other
-            for other in rivals
+            for other in conflicting
             for port in terms.port_set & holder.users[other].port_set
         }
         port = next(port for port in terms.ports if port in taken)

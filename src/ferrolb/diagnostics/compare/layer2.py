@@ -11,7 +11,7 @@ from ferrolb.diagnostics.compare.values import Comparison, Subject, different, n
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ferrolb.decisions.announce import Contest, Election
+    from ferrolb.decisions.announce import AddressElection, Election
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import NodeName, Service, ServiceKey
 
@@ -67,17 +67,17 @@ class Layer2:
 
         If it is the same node, compare the interfaces too.
         """
-        contest = self._ferrolb.layer2(service)[0]
-        verdict = contest.verdict(owner=min(shown, default=None))
+        election = self._ferrolb.layer2(service)[0]
+        verdict = election.verdict(owner=min(shown, default=None))
         if verdict.placing:
             return [not_comparable(Subject.NODE, _PLACED)]
         order = verdict.order
         ours = self._nodes.intersection(order[:1])
         theirs = self._nodes.intersection(shown)
-        if len(order) > 1 and set(shown) == {order[0]} and contest.view.members is not None:
+        if len(order) > 1 and set(shown) == {order[0]} and election.view.members is not None:
             self._contested[service.key] = order[0]
         if ours == theirs:
-            interfaces = (self._interfaces(contest, node, shown[node]) for node in ours)
+            interfaces = (self._interfaces(election, node, shown[node]) for node in ours)
             return [same(Subject.NODE), *interfaces]
         if shown and self._running.isdisjoint(shown):
             return [not_comparable(Subject.NODE, _NO_SPEAKER)]
@@ -87,8 +87,10 @@ class Layer2:
         nodes = order[:1] if order and order[0] not in shown else theirs - ours
         return [different(Subject.NODE, metallb=theirs, ferrolb=ours, rule=rule, nodes=nodes)]
 
-    def _interfaces(self, contest: Contest, node: NodeName, shown: tuple[str, ...]) -> Comparison:
-        ours = _named_interfaces(contest, node)
+    def _interfaces(
+        self, election: AddressElection, node: NodeName, shown: tuple[str, ...]
+    ) -> Comparison:
+        ours = _named_interfaces(election, node)
         if ours == frozenset(shown):
             self._usable.add((node, ours))
             return same(Subject.INTERFACES)
@@ -101,11 +103,11 @@ class Layer2:
         )
 
     def _may_lack_interface(self, service: Service) -> bool:
-        contest = self._metallb.layer2(service)[0]
-        node = contest.verdict().leader
+        election = self._metallb.layer2(service)[0]
+        node = election.verdict().leader
         if node is None:
             return False
-        names = _named_interfaces(contest, node)
+        names = _named_interfaces(election, node)
         return bool(names) and (node, names) not in self._usable
 
     def _find_rule(self, service: Service, theirs: frozenset[NodeName]) -> Rule | None:
@@ -124,7 +126,7 @@ class Layer2:
         return next((rule for rule, election in self._steps.items() if not agrees(election)), None)
 
 
-def _named_interfaces(contest: Contest, node: NodeName) -> frozenset[str]:
-    decision = contest.decide(node, owner=node)
+def _named_interfaces(election: AddressElection, node: NodeName) -> frozenset[str]:
+    decision = election.decide(node, owner=node)
     names = decision.interfaces.names if isinstance(decision, Announce) else None
     return names or frozenset()

@@ -25,7 +25,7 @@ from ferrolb.model import array_at, object_at, text_at
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ferrolb.decisions.announce import Election, RouteContest
+    from ferrolb.decisions.announce import Election, RouteElection
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import Json, NodeName, Route, Service, ServiceKey
 
@@ -120,8 +120,8 @@ class Routes:
         by_metallb = self._metallb.bgp(service, self._state.any_bgp)
         plain = {node: by_metallb.decide(node, self._state.bgp(node)) for node in compared}
         self._remember(service.key, plain)
-        contest = self._ferrolb.bgp(service, self._state.any_bgp)
-        ours = {node: self._status_peers(contest, node) for node in compared}
+        election = self._ferrolb.bgp(service, self._state.any_bgp)
+        ours = {node: self._status_peers(election, node) for node in compared}
         rules = {
             node: self._find_rule(service, node, plain=plain[node], ours=peers, theirs=theirs)
             for node, peers in sorted(ours.items())
@@ -182,9 +182,9 @@ class Routes:
         for prefix in self._prefixes[key]:
             self._users.setdefault(prefix, set()).add(key)
 
-    def _status_peers(self, contest: RouteContest, node: NodeName) -> frozenset[str]:
+    def _status_peers(self, election: RouteElection, node: NodeName) -> frozenset[str]:
         """Return the peers that FerroLB would put into the ServiceBGPStatus."""
-        decision = contest.decide(node, self._state.bgp(node), sessions=self._sessions)
+        decision = election.decide(node, self._state.bgp(node), sessions=self._sessions)
         return self._receiving_peers(decision, node)
 
     def _receiving_peers(self, decision: Advertise | Withhold, node: NodeName) -> frozenset[str]:

@@ -144,9 +144,9 @@ def service_not_selected(
 
 
 def no_node(
-    decisions: Decisions, excluded: Mapping[NodeName, Finding], homes: frozenset[NodeName]
+    decisions: Decisions, excluded: Mapping[NodeName, Finding], pod_nodes: frozenset[NodeName]
 ) -> Finding:
-    """Return the main reason why no node may announce; `homes` are the nodes with endpoints."""
+    """Return the main reason why no node may announce; `pod_nodes` are the nodes with endpoints."""
     if not excluded:
         return of_nodes.NO_NODE()
     counts = Counter(finding.code for finding in excluded.values())
@@ -157,11 +157,11 @@ def no_node(
         of_nodes.NOT_SELECTED.code: -1,
     }
     faults = dict.fromkeys(_FAULTS, 1)
-    if any(excluded[node].code in faults for node in homes & excluded.keys()):
+    if any(excluded[node].code in faults for node in pod_nodes & excluded.keys()):
         order = faults
     code = max(counts, key=lambda code: (order.get(code, 0), counts[code]))
     nodes = sorted(node for node, finding in excluded.items() if finding.code == code)
-    found = excluded[min(nodes, key=lambda node: node not in homes)]
+    found = excluded[min(nodes, key=lambda node: node not in pod_nodes)]
     if found.entry is of_nodes.NO_LOCAL_ENDPOINT:
         service = decisions.snapshot.services[cast("ServiceKey", found.values["service"])]
         fix = offer(decisions, Edit(service).without_local())

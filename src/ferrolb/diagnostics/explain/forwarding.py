@@ -78,9 +78,9 @@ def _describe_majority_failure(decisions: Decisions, fault: Fault) -> str:
         concerned = f"Services in {name_some(sorted({each.key.namespace for each in services}))}"
     text = f"{name_some(sorted(failing))} fail for {concerned}"
     endpoints = filter(None, (snapshot.endpoints.get(each.key) for each in services))
-    homes = {node for each in endpoints for node in each.nodes}
-    if homes and homes.isdisjoint(failing):
-        text += f", whose Pods are all on {name_some(sorted(homes))}"
+    pod_nodes = {node for each in endpoints for node in each.nodes}
+    if pod_nodes and pod_nodes.isdisjoint(failing):
+        text += f", whose Pods are all on {name_some(sorted(pod_nodes))}"
     return text
 
 

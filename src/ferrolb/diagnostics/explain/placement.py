@@ -17,13 +17,13 @@ from ferrolb.diagnostics.report import Cause, Severity, name_some
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ferrolb.decisions.announce import Contest
+    from ferrolb.decisions.announce import AddressElection
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import NodeName, PoolName, Service
 
 
 def examine_layer2(
-    decisions: Decisions, parts: Sequence[Contest], *, pool: PoolName
+    decisions: Decisions, parts: Sequence[AddressElection], *, pool: PoolName
 ) -> Announcement:
     """Return which node announces each of a Service's addresses, and the most severe problem."""
     announcements = [
@@ -66,7 +66,7 @@ def examine_layer2(
     )
 
 
-def _holders(decisions: Decisions, parts: Sequence[Contest]) -> list[NodeName | None]:
+def _holders(decisions: Decisions, parts: Sequence[AddressElection]) -> list[NodeName | None]:
     """Return the layer 2 node, present or predicted, of each address group of a Service."""
     holders = {part.addresses[0]: decisions.holder_of(part.service) for part in parts}
     if len(parts) == 1 or all(holders.values()):
@@ -86,15 +86,15 @@ def _ignored_placement_finding(
         is_slow = bool(decisions.facts) and Rules.FAILBACK not in view.rules
         is_wanted = any(advertisement.is_spread for advertisement in selecting)
         return of_layer2.SPREAD_NOT_IN_FORCE(service=service.key) if is_slow and is_wanted else None
-    wishes = {
+    used = {
         "a node for each address": len(ips) > len({ip.version for ip in ips}),
         PLACEMENT: any(advertisement.is_spread for advertisement in selecting),
         NODES: any(advertisement.is_in_subnet for advertisement in selecting),
     }
-    if not any(wishes.values()):
+    if not any(used.values()):
         return None
     return of_layer2.PLACEMENT_NOT_IN_FORCE(
         service=service.key,
-        wishes=[name for name, is_made in wishes.items() if is_made],
+        annotations=[name for name, is_made in used.items() if is_made],
         older=sorted(view.foreign | view.fitness.without_placement),
     )

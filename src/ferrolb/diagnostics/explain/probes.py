@@ -6,7 +6,7 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.forwarding import Path, homes_of, path_through
+from ferrolb.decisions.forwarding import Path, path_through, pod_nodes_of
 from ferrolb.diagnostics.explain.clients import shuts_out
 from ferrolb.model import BadAddress, Endpoints, NodeName, ProbeOutcome
 
@@ -68,12 +68,12 @@ class ProbeReports:
         destination = (str(ip), port)
         pool = self._decisions.view.pool_of(service, (ip,)) or ""
         endpoints = self._decisions.snapshot.endpoints.get(service.key, Endpoints())
-        homes = homes_of(endpoints, is_local=service.is_local)
+        pod_nodes = pod_nodes_of(endpoints, is_local=service.is_local)
         forwarding: set[NodeName] = set()
         silent = self._silent[destination].intersection(nodes) - self._answered[destination]
         controls = self._answering_nodes(destination)
         for node in nodes:
-            path = path_through(node, homes, is_local=service.is_local)
+            path = path_through(node, pod_nodes, is_local=service.is_local)
             lanes = [
                 lane
                 for lane in self._lanes[node]

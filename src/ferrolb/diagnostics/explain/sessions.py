@@ -38,7 +38,7 @@ _FAILURES: Final = {
 }
 
 
-_OF_SOURCE: Final = (of_bgp.RIVAL_SESSION, of_bgp.REJECTED_FROM_SOURCE, of_bgp.SOURCE_MISSING)
+_OF_SOURCE: Final = (of_bgp.COMPETING_SESSION, of_bgp.REJECTED_FROM_SOURCE, of_bgp.SOURCE_MISSING)
 """The findings that advise a `sourceAddress`, which only one node can have."""
 
 _CORRECT_AS: Final = "correct peerASN or dynamicASN"
@@ -78,7 +78,7 @@ def _failure_of(session: SessionFacts, peer: BgpPeer) -> Entry:
     if peer.address and peer.address.version == 6 and peer.address.is_link_local:
         return of_bgp.LINK_LOCAL_PEER
     if session.has_rival:
-        return of_bgp.RIVAL_SESSION
+        return of_bgp.COMPETING_SESSION
     entry = _FAILURES.get(session.failure, of_bgp.NO_SESSION)
     if entry is of_bgp.NOT_REACHED and session.password_flaw:
         return of_bgp.NOT_REACHED_WITH_FLAWED_PASSWORD

@@ -77,12 +77,12 @@ def _routes(
     decisions: Decisions, service: Service, nodes: Collection[NodeName]
 ) -> Iterator[tuple[NodeName, str, IPNetwork]]:
     """Yield node, router and prefix of the routes that these nodes announce for a Service."""
-    contest = decisions.election.bgp(service, decisions.any_bgp)
-    if contest.service.is_local:
-        nodes = contest.endpoints.nodes.intersection(nodes)
+    election = decisions.election.bgp(service, decisions.any_bgp)
+    if election.service.is_local:
+        nodes = election.endpoints.nodes.intersection(nodes)
     for node in sorted(nodes):
         config = decisions.bgp(node)
-        decision = contest.decide(node, config)
+        decision = election.decide(node, config)
         if isinstance(decision, Advertise):
             yield from (
                 (node, peer.endpoint[0], route.prefix)

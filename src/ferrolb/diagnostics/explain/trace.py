@@ -69,7 +69,7 @@ class Trace:
         self._snapshot = decisions.snapshot
         self._service = service
         self._ip = ip
-        self._homes = self._snapshot.endpoints.get(service.key, Endpoints()).nodes
+        self._pod_nodes = self._snapshot.endpoints.get(service.key, Endpoints()).nodes
         self._connections = [each for each in connections if each.ip == ip]
         self.failure = next((each for each in self._connections if each.error), None)
         self._symptom = self.failure.symptom if self.failure else Symptom.NONE
@@ -201,7 +201,7 @@ class Trace:
 
     def _silence_result(self) -> Result:
         """Return what silent probes prove. A Pod's node applies a NetworkPolicy to their source."""
-        may_be_policy = self.probes.silent <= self._homes and self._client is None
+        may_be_policy = self.probes.silent <= self._pod_nodes and self._client is None
         return Result.UNKNOWN if may_be_policy else Result.FAILS
 
     @property
@@ -261,7 +261,7 @@ class Trace:
             "node": sorted(self.probes.silent) or self.nodes,
             "announcers": self.nodes,
             "others": sorted(self.probes.controls),
-            "homes": sorted(self._homes) or "the host of the endpoint",
+            "pod_nodes": sorted(self._pod_nodes) or "the host of the endpoint",
             "ip": ip,
             "port": self._port,
             "hosts": " or ".join(f"host {host}" for host in (ip, *pods[:_MAX_HOSTS])),

@@ -90,8 +90,10 @@ class Trial:
                 drawing.setdefault(ip, set()).update(announcers[service.key])
 
         def is_delivered(service: Service) -> bool:
-            homes = self._decisions.snapshot.endpoints.get(service.key, Endpoints()).nodes
-            return not service.is_local or all(drawing[ip] <= homes for ip in addresses_of(service))
+            pod_nodes = self._decisions.snapshot.endpoints.get(service.key, Endpoints()).nodes
+            return not service.is_local or all(
+                drawing[ip] <= pod_nodes for ip in addresses_of(service)
+            )
 
         return {each.key for each in services if announcers[each.key] and is_delivered(each)}
 
@@ -102,8 +104,8 @@ class Trial:
         pool = decisions.view.pool_of(service, ips) if ips else None
         if pool is None:
             return
-        for contest in election.layer2(service):
-            verdict = contest.verdict()
+        for address_election in election.layer2(service):
+            verdict = address_election.verdict()
             yield from (node for node in verdict.order if node not in verdict.unfit)
         if pool in decisions.view.routed_pools:
             routes = election.bgp(service, decisions.any_bgp)

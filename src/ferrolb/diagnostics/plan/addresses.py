@@ -111,7 +111,7 @@ class Assignments:
             self._now = max(self._now, deadline)
             self._work(self._engine, ())
 
-    def rival_of(self, key: ServiceKey) -> ServiceKey | None:
+    def competitor_of(self, key: ServiceKey) -> ServiceKey | None:
         """Return the applied Service that has got by chance what this applied one requests.
 
         The simulated controller reacts to each object at once. If the real one is a little slower

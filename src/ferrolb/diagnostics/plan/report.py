@@ -312,7 +312,7 @@ def _uncertainties(comparison: Comparison, effects: Sequence[Effect]) -> Iterato
     if names := comparison.announcers.unseen_interfaces():
         yield f"whether nodes have {name_some(sorted(names))} without an IP address (assumed not)"
     waiting = (effect.key for effect in effects if effect.code is EffectCode.NO_ADDRESS)
-    if racing := [*filter(comparison.assignments.rival_of, waiting)]:
+    if racing := [*filter(comparison.assignments.competitor_of, waiting)]:
         yield f"whether the request of {name_some(racing)} arrives in time after all"
     if len(comparison.assignments.chosen) > 1:
         yield "the exact order in which Services get free addresses"

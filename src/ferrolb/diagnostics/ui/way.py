@@ -44,16 +44,16 @@ def way_of(answer: Answer, snapshot: Snapshot) -> list[Box]:
         return []
     namespace, _, name = text_at(details, "service").partition("/")
     endpoints = snapshot.endpoints.get(ServiceKey(namespace, name), Endpoints())
-    homes = f"on {name_some(sorted(endpoints.nodes))}" if endpoints.nodes else ""
+    where = f"on {name_some(sorted(endpoints.nodes))}" if endpoints.nodes else ""
     tones = _tones(answer)
     if not (endpoints.has_usable or "EndpointSlice" in snapshot.unread):
         tones[Stage.POD] = Severity.ERROR
-        homes = "none is ready"
+        where = "none is ready"
     arrival = next((text_at(step, "step") for step in array_at(details, "steps")), "ARP or route")
     return [
         Box(arrival[0].upper() + arrival[1:], name_some(addresses), tones[Stage.ARRIVAL]),
         Box("Node", name_some(map(text_at, array_at(details, "nodes"))), tones[Stage.NODE]),
-        Box("Pods", homes, tones[Stage.POD]),
+        Box("Pods", where, tones[Stage.POD]),
         Box("Reply", "back to the client", tones[Stage.REPLY]),
     ]
 

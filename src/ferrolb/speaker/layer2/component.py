@@ -9,6 +9,7 @@ from ferrolb.decisions.announce import addresses_of, service_key
 from ferrolb.model import BadAddress, NodeName, parse_address
 from ferrolb.platform.kube import NodeOwner, ServiceStatusWriter, announced_service_from
 from ferrolb.platform.runtime import in_pieces
+from ferrolb.speaker.duplicate_reports import DuplicateReports
 from ferrolb.speaker.layer2.conflicts import Conflicts
 from ferrolb.speaker.layer2.fitness import FitnessReporter
 from ferrolb.speaker.layer2.leftovers import Leftovers
@@ -16,7 +17,6 @@ from ferrolb.speaker.layer2.services import ServiceAnnouncer
 from ferrolb.speaker.layer2.twins import TwinInterfaces
 from ferrolb.speaker.layer2.unannounced import UnannouncedReporter
 from ferrolb.speaker.reports import Reports
-from ferrolb.speaker.rival_reports import RivalReports
 from ferrolb.speaker.service_status import ServiceStatusReconciler
 from ferrolb.speaker.service_status_plan import Share
 
@@ -65,7 +65,7 @@ class Layer2:
             ),
             life=shared.life,
         )
-        self.rivals: Final = RivalReports(shared, announced=self._owned_addresses)
+        self.duplicates: Final = DuplicateReports(shared, announced=self._owned_addresses)
         self._statuses = ServiceStatusReconciler(
             node=shared.node,
             statuses=shared.watches.l2_statuses,
@@ -75,7 +75,7 @@ class Layer2:
             announced=self._status_of,
             stand_ins=speakers.stand_ins,
             shares=self._shares_of,
-            report_rivals=self.rivals.report,
+            report_duplicates=self.duplicates.report,
             election_key=lambda key: str(
                 speakers.failover.machine.services.election_key(key) or ""
             ),

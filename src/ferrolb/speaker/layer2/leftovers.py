@@ -159,8 +159,8 @@ class Leftovers:
 
         With BGP alone, nobody asks for its address by ARP, so the kernel's answers do no harm.
         """
-        contests = Election(view, self._sharers).layer2(service)
-        return any(contest.verdict(now=clock.now()).leader for contest in contests)
+        elections = Election(view, self._sharers).layer2(service)
+        return any(election.verdict(now=clock.now()).leader for election in elections)
 
     def _log(self, ip: IPAddress, interface: str) -> None:
         if (ip, interface) not in self._logged and len(self._logged) < MAX_REPORTED:

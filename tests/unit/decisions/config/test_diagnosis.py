@@ -67,7 +67,7 @@ RANGE = "192.168.1.10-192.168.1.20"
         ("fe80::1%eth0-fe80::2", "a zone", "fe80::1-fe80::2"),
     ],
 )
-def test_a_slip_is_named_and_mended(line: str, wrong: str, write: str) -> None:
+def test_a_typo_is_named_and_corrected(line: str, wrong: str, write: str) -> None:
     assert isinstance(parse_entry(line), BadEntry)
     assert not isinstance(parse_entry(write), BadEntry)
     cause = explain_line(line)

@@ -134,7 +134,7 @@ ECHO_LOST = FLAPPING.variant(
     "or switch off BFD echo on the router",
 )
 
-RIVAL_SESSION = Entry(
+COMPETING_SESSION = Entry(
     "otherBGPProgram",
     Severity.ERROR,
     _SESSION,
@@ -152,7 +152,7 @@ RIVAL_SESSION = Entry(
         "`sourceAddress`."
     ),
 )
-OTHER_BGP_PROGRAM = RIVAL_SESSION.variant(
+OTHER_BGP_PROGRAM = COMPETING_SESSION.variant(
     "{program} also speaks BGP, and a router accepts one session per address",
     "if both use one router, set sourceAddress to a second address of the node",
     "an address suits only one node, so each needs its own BGPPeer with nodeSelectors",

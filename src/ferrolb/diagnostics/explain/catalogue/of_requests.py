@@ -19,7 +19,9 @@ _ASK_ROUTER: Final = (
 _IN_NODE: Final = "the Pod network, the firewall or service proxy there, or a NetworkPolicy"
 _IN_POD: Final = "a wrong targetPort, a program that does not listen, or a NetworkPolicy"
 _IN_EITHER: Final = "the Pod network, a firewall on the nodes, targetPort, or a NetworkPolicy"
-_READ_PODS: Final = "no SYN to a Pod: the node drops it. No answer: run the same on {homes:some}"
+_READ_PODS: Final = (
+    "no SYN to a Pod: the node drops it. No answer: run the same on {pod_nodes:some}"
+)
 
 PROBES_UNANSWERED = Entry(
     "probesUnanswered",

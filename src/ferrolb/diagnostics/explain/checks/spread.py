@@ -61,11 +61,11 @@ def _addresses_by_advertisement(decisions: Decisions) -> dict[str, dict[IPAddres
         # In a large cluster no endpoints are read. An announced Service has at least these.
         assumed = Endpoints(has_usable=True, nodes=frozenset(snapshot.layer2[key]))
         endpoints = snapshot.endpoints.get(key, assumed)
-        for contest in decisions.election.layer2(snapshot.services[key], assumed=endpoints):
-            node = decisions.holder_of(contest.service)
-            placing = contest.verdict(owner=node).placing
+        for election in decisions.election.layer2(snapshot.services[key], assumed=endpoints):
+            node = decisions.holder_of(election.service)
+            placing = election.verdict(owner=node).placing
             if node and placing and placing.spread and node in placing.able:
-                found[placing.spread][contest.addresses[0]] = _Held(node, placing)
+                found[placing.spread][election.addresses[0]] = _Held(node, placing)
     return found
 
 

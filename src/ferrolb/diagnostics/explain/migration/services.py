@@ -24,7 +24,7 @@ from ferrolb.model import EXCLUDE_LABEL, Annotation, NodeName, object_at
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ferrolb.decisions.announce import Contest
+    from ferrolb.decisions.announce import AddressElection
     from ferrolb.diagnostics.explain.migration.installed import Migration
     from ferrolb.model import Service, ServiceKey
 
@@ -156,12 +156,12 @@ def _rules_during_switch(migration: Migration) -> Rules:
     return METALLB_RULES if is_plain else migration.release.rules
 
 
-def _change(contest: Contest, owner: NodeName) -> tuple[Entry, str] | None:
+def _change(election: AddressElection, owner: NodeName) -> tuple[Entry, str] | None:
     """Return the finding and its reason if FerroLB would not leave an address on its node."""
-    leader = contest.verdict(owner=owner).leader
+    leader = election.verdict(owner=owner).leader
     if leader == owner:
         return None
-    reason = contest.why_not(owner, owner=owner)
+    reason = election.why_not(owner, owner=owner)
     if reason is None:
         return of_migration.ADDRESSES_MOVE, ""
     if reason is reason_for(WithholdReason.SHARED_IP_WITH_SERVICE_SELECTOR):

@@ -1,7 +1,7 @@
 """Probes for this node's own addresses while a speaker is missing from the gossip.
 
 Records prevent double answers only between speakers that reach each other. A missing speaker may
-still run, and answer for the same address. If its node replies to a probe, it is a *rival*, and
+still run, and answer for the same address. If its node replies to a probe, it is a *claimant*, and
 `rules` settles the dispute.
 
 A probe changes no cache of a client or switch. So it does no harm if this node is the one at fault.
@@ -33,17 +33,17 @@ BACKOFF: Final = 0.1
 """The pause is at least this share of the time for which the search has found nothing."""
 
 HURRIED_S: Final = 0.5
-"""The pause while a rival that has one of this node's addresses is asked for the others.
+"""The pause while a claimant that has one of this node's addresses is asked for the others.
 
 Each address costs both nodes two frames. That is far below the limit of ARP inspection, and within
-the replies to probes that the rival's ARP budget allows.
+the replies to probes that the claimant's ARP budget allows.
 """
 
 NOTICE_S: Final = 5.0
 """The gossip may suspect a speaker so long after its addresses were taken over."""
 
 
-class RivalSearch:
+class ClaimantSearch:
     """Knows which speakers are missing, and probes for them. `now` is monotonic seconds."""
 
     def __init__(
@@ -64,7 +64,7 @@ class RivalSearch:
         self._since = -inf
         self._due = inf
         self._round: list[IPAddress] = []
-        self._rival: PeerAnnouncement | None = None  # the only node that this round asks
+        self._claimant: PeerAnnouncement | None = None  # the only node that this round asks
         self._unanswered: tuple[IPAddress, MacAddress] | None = None
 
     @property
@@ -72,10 +72,10 @@ class RivalSearch:
         """The nodes that should have a speaker, which is not in the gossip or is suspected."""
         return self._lost_at.keys()
 
-    def has_missed_move(self, rival: NodeName, announcement: Announcement) -> bool:
-        """Return whether this node took an address from a rival that has been missing since."""
-        lost_at = self._lost_at.get(rival, -inf)
-        return announcement.moved_from == rival and announcement.moved_at > lost_at - NOTICE_S
+    def has_missed_move(self, claimant: NodeName, announcement: Announcement) -> bool:
+        """Return whether this node took an address from a claimant that has been missing since."""
+        lost_at = self._lost_at.get(claimant, -inf)
+        return announcement.moved_from == claimant and announcement.moved_at > lost_at - NOTICE_S
 
     def on_members(self, present: Set[NodeName], *, left: Set[NodeName], now: float) -> None:
         """Set the speakers that are in the gossip, and are not suspected.
@@ -91,18 +91,18 @@ class RivalSearch:
         self._set_missing({name: self._lost_at.get(name, -inf) for name in nodes}, now)
 
     def reset_backoff(self, *, now: float) -> None:
-        """Probe at the ordinary pace again, because a rival has become more likely."""
+        """Probe at the ordinary pace again, because a claimant has become more likely."""
         self._since = now
         if self._lost_at:
             self._due = min(self._due, now + PAUSE_S)
 
-    def ask_for_all(self, rival: PeerAnnouncement, *, now: float) -> None:
-        """Ask a rival for each address of this node, because it has probably taken more than one.
+    def ask_for_all(self, claimant: PeerAnnouncement, *, now: float) -> None:
+        """Ask a claimant for each address of this node, because it has probably taken several.
 
         It is asked by unicast: a switch that answers broadcasts names only the last announcer.
         """
-        if self._rival is None and rival.node in self._lost_at:
-            self._rival = rival
+        if self._claimant is None and claimant.node in self._lost_at:
+            self._claimant = claimant
             self._round = self._owned_addresses()
             self._due = min(self._due, now + HURRIED_S)
 
@@ -123,12 +123,12 @@ class RivalSearch:
             return
         self._unanswered = None
         if not self._round:
-            self._rival = None
+            self._claimant = None
             self._round = self._owned_addresses()
-        if self._rival is not None:
+        if self._claimant is not None:
             ip = self._round.pop()
-            self._unanswered = (ip, self._rival.mac)
-            self._ask_one(Probe(self._rival.interface, ip, self._rival.mac), now)
+            self._unanswered = (ip, self._claimant.mac)
+            self._ask_one(Probe(self._claimant.interface, ip, self._claimant.mac), now)
             self._due = now + HURRIED_S
             return
         if self._round:

@@ -5,7 +5,7 @@ from ipaddress import ip_address
 import pytest
 
 from ferrolb.decisions.election import Findings, ProbeResults, node_id
-from ferrolb.decisions.forwarding import Hint, Peer, Target, confined_nodes, homes_of
+from ferrolb.decisions.forwarding import Hint, Peer, Target, confined_nodes, pod_nodes_of
 from ferrolb.decisions.forwarding.context import Context
 from ferrolb.decisions.forwarding.suspicions import suspicions
 from ferrolb.model import AddressRanges, Endpoints
@@ -14,22 +14,24 @@ BOTH = frozenset({"n1", "n2"})
 
 
 @pytest.mark.parametrize(
-    ("terminating", "is_local", "homes"),
+    ("terminating", "is_local", "pod_nodes"),
     [({"n2"}, False, {"n1"}), (BOTH, False, BOTH), ({"n2"}, True, BOTH)],
 )
-def test_a_terminating_pod_counts_only_if_a_proxy_uses_it(terminating, is_local, homes):
+def test_a_terminating_pod_counts_only_if_a_proxy_uses_it(terminating, is_local, pod_nodes):
     endpoints = Endpoints(has_usable=True, nodes=BOTH, unready=frozenset(terminating))
-    assert homes_of(endpoints, is_local=is_local) == homes
+    assert pod_nodes_of(endpoints, is_local=is_local) == pod_nodes
 
 
-@pytest.mark.parametrize(("homes", "is_suspected"), [(frozenset({"n1"}), False), (BOTH, True)])
-def test_a_failure_that_0_8_reports_counts_only_with_a_remote_pod(homes, is_suspected):
+@pytest.mark.parametrize(("pod_nodes", "is_suspected"), [(frozenset({"n1"}), False), (BOTH, True)])
+def test_a_failure_that_0_8_reports_counts_only_with_a_remote_pod(pod_nodes, is_suspected):
     ip = ip_address("192.0.2.1")
     results = ProbeResults(
         node_id("n1"), failed=AddressRanges.exactly([ip]), served=AddressRanges()
     )
     prober = Peer([], Findings(results=frozenset({results})))
-    ctx = Context("n1", targets={ip: Target(ip, "pool", "eth0", 80, homes)}, peers={"n2": prober})
+    ctx = Context(
+        "n1", targets={ip: Target(ip, "pool", "eth0", 80, pod_nodes)}, peers={"n2": prober}
+    )
     assert (ip in suspicions(ctx, signs=(), inherited=())) is is_suspected
 
 

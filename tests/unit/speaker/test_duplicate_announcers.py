@@ -26,11 +26,11 @@ def share(speaker, **by_node):
 
 
 async def named(speaker, seconds):
-    """Return each set of rivals that the speaker reports during this time, as joined names."""
+    """Return each set of duplicates that the speaker reports during this time, as joined names."""
     found = set()
     for _ in range(int(seconds * 10)):
         await asyncio.sleep(0.1)
-        found.add("".join(sorted(speaker.rivals.get(WEB, ()))))
+        found.add("".join(sorted(speaker.duplicates.get(WEB, ()))))
     return found
 
 
@@ -50,8 +50,8 @@ def test_two_announcers_are_reported_from_five_seconds_until_one_withdraws(head_
                 assert api.requests.total() <= lasts_s / 3
                 b.withdraw(WEB)
                 await asyncio.sleep(4)
-                assert not a.rivals[WEB]
-                assert not b.rivals[WEB]
+                assert not a.duplicates[WEB]
+                assert not b.duplicates[WEB]
             await asyncio.sleep(200)
         [left] = api.of("web")
         assert (left["status"]["node"], left["metadata"].get("annotations", {})) == ("a", {})
@@ -59,7 +59,7 @@ def test_two_announcers_are_reported_from_five_seconds_until_one_withdraws(head_
     run_virtual(story())
 
 
-def test_the_report_about_a_rival_ends_when_it_dies():
+def test_the_report_about_a_duplicate_ends_when_it_dies():
     async def story():
         api, a, b, c = cluster("abc")
         for speaker in (a, b, c):
@@ -75,7 +75,7 @@ def test_the_report_about_a_rival_ends_when_it_dies():
     run_virtual(story())
 
 
-def test_a_dead_rivals_object_is_no_evidence_for_the_next_owner():
+def test_a_dead_duplicates_object_is_no_evidence_for_the_next_owner():
     async def story():
         _, a, b, c = cluster("abc")
         a.announce(WEB), b.announce(WEB)
@@ -122,7 +122,7 @@ def test_only_an_address_that_both_announce_in_their_own_names_counts(of_b, expe
     run_virtual(story())
 
 
-def test_a_program_that_keeps_replacing_the_object_is_no_rival():
+def test_a_program_that_keeps_replacing_the_object_is_no_duplicate():
     async def story():
         api, a = cluster("a")
         a.announce(WEB)
@@ -145,7 +145,7 @@ def test_hundreds_of_services_are_reported_with_few_writes():
             await asyncio.sleep(90)
             api.requests.clear()
             await asyncio.sleep(60)
-            assert all(a.rivals[key] and b.rivals[key] for key in keys)
+            assert all(a.duplicates[key] and b.duplicates[key] for key in keys)
             assert 2 * 5 * 60 <= api.requests.total() <= 2 * 11 * 60
 
     run_virtual(story())

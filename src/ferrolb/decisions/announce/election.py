@@ -1,4 +1,4 @@
-"""The one entrance to the election, for speakers, observer and commands.
+"""The one entry point to the election, for speakers, observer and commands.
 
 A caller supplies the cluster and names a Service. Sharing and splitting of addresses happen here,
 so that no caller can forget them.
@@ -15,7 +15,7 @@ from ferrolb.decisions.announce.other_nodes import ALL_LINKS, NO_DOUBTS, RouterL
 from ferrolb.decisions.announce.parts import addresses_of, keyed_parts
 from ferrolb.decisions.announce.reasons import Reason, WithholdReason, reason_for
 from ferrolb.decisions.announce.routes import decide_routes, is_giving_way
-from ferrolb.decisions.announce.sharers import Joint
+from ferrolb.decisions.announce.sharers import EffectiveService
 from ferrolb.decisions.announce.verdict import NodeVerdicts
 from ferrolb.decisions.election import METALLB_RULES
 from ferrolb.model import NodeName
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
     from ferrolb.decisions.announce.decision import Withhold
-    from ferrolb.decisions.announce.other_nodes import Doubts, Sessions
+    from ferrolb.decisions.announce.other_nodes import DoubtfulNodes, Sessions
     from ferrolb.decisions.announce.routes import Advertise
     from ferrolb.decisions.announce.sharers import Sharers
     from ferrolb.decisions.announce.view import View
@@ -35,11 +35,11 @@ if TYPE_CHECKING:
 _NO_NODE: Final = NodeName("")
 
 
-class Contest(NamedTuple):
+class AddressElection(NamedTuple):
     """The layer-2 election for those addresses of a Service that must be on one node."""
 
     key: ServiceKey
-    """Unique among all contests; see `keyed_parts`."""
+    """Unique among all elections; see `keyed_parts`."""
     service: Service
     """The Service with only these addresses, and with the traffic policy that decides."""
     endpoints: Endpoints
@@ -80,7 +80,7 @@ class Contest(NamedTuple):
         return None
 
 
-class RouteContest(NamedTuple):
+class RouteElection(NamedTuple):
     """The choice of the nodes that announce a Service by BGP. Each node is decided by itself."""
 
     service: Service
@@ -96,7 +96,7 @@ class RouteContest(NamedTuple):
         bgp: BgpConfig,
         *,
         sessions: Sessions = MappingProxyType({}),
-        doubts: Doubts = NO_DOUBTS,
+        doubts: DoubtfulNodes = NO_DOUBTS,
         previous: Advertise | None = None,
         now: float = 0.0,
     ) -> Advertise | Withhold:
@@ -114,8 +114,8 @@ class RouteContest(NamedTuple):
             now=now,
         )
 
-    def as_reported(self) -> RouteContest:
-        """Return the contest for a caller that cannot ask terminating Pods whether they refuse.
+    def as_reported(self) -> RouteElection:
+        """Return the election for a caller that cannot ask terminating Pods whether they refuse.
 
         They are taken to refuse where a speaker has withdrawn its routes.
         """
@@ -147,27 +147,31 @@ class Election:
         foreign = frozenset(self.view.everybody)
         return replace(self, view=replace(self.view, rules=rules, foreign=foreign))
 
-    def layer2(self, service: Service, *, assumed: Endpoints | None = None) -> list[Contest]:
-        """Return a Service's contests: one, unless it has several addresses of a family.
+    def layer2(
+        self, service: Service, *, assumed: Endpoints | None = None
+    ) -> list[AddressElection]:
+        """Return a Service's elections: one, unless it has several addresses of a family.
 
         The `assumed` endpoints count if no usable one is known.
         """
         joint = self._join_sharers(service, None, assumed)
         parts = keyed_parts(joint.service, self.view)
-        return [Contest(key, part, joint.endpoints, self.view) for key, part in parts.items()]
+        return [
+            AddressElection(key, part, joint.endpoints, self.view) for key, part in parts.items()
+        ]
 
     def bgp(
         self, service: Service, bgp: BgpConfig | None, *, assumed: Endpoints | None = None
-    ) -> RouteContest:
-        """Return a Service's contest for routes; `bgp` is the configuration of any node."""
+    ) -> RouteElection:
+        """Return a Service's election for routes; `bgp` is the configuration of any node."""
         joint = self._join_sharers(service, bgp, assumed)
         announcers = frozenset(self.bgp_announcers.get(service.key, ()))
-        return RouteContest(joint.service, joint.endpoints, self.view, announcers)
+        return RouteElection(joint.service, joint.endpoints, self.view, announcers)
 
     def _join_sharers(
         self, service: Service, bgp: BgpConfig | None, assumed: Endpoints | None
-    ) -> Joint:
+    ) -> EffectiveService:
         joint = self.sharers.joint(service, self.view, bgp, self.links)
         if assumed is None or joint.endpoints.has_usable:
             return joint
-        return Joint(service, assumed)
+        return EffectiveService(service, assumed)

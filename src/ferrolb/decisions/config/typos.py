@@ -1,7 +1,7 @@
 """Recognizes typing mistakes in a line of `spec.addresses`, and suggests the corrected text.
 
 Each correction is a function from text to text. It leaves other text unchanged, so all can be
-applied to a line, in the order of `SLIPS`.
+applied to a line, in the order of `TYPOS`.
 """
 
 from __future__ import annotations
@@ -37,11 +37,11 @@ _IPV4_OCTETS: Final = 4
 
 
 @dataclass(frozen=True, slots=True)
-class Slip:
+class Typo:
     """One kind of typo in a pool's address range: its description and its correction."""
 
     what: str
-    mend: Callable[[str], str]
+    correct: Callable[[str], str]
 
 
 def plain(text: str) -> str:
@@ -169,33 +169,33 @@ def _add_host_prefix_length(text: str) -> str:
     return f"{text}/{IPV6LENGTH if ':' in text else IPV4LENGTH}"
 
 
-SLIPS: Final = (
-    Slip("quotes inside the text", _replace("[\"'`]")),
-    Slip("a comment inside the text", _replace(r"\s*#.*")),
-    Slip('the "- " of a list inside the text', _replace(r"^\s*-\s+")),
-    Slip("a comma or semicolon at the end", _replace(r"[\s,;]*[,;]\s*$")),
-    Slip('a "," instead of a "."', _replace(r"(?<=\d),(?=\d)", ".")),
-    Slip("a scheme as of a URL", _replace(r"^\s*[A-Za-z][A-Za-z0-9+.]*://")),
-    Slip('a "\\" instead of a "/"', _replace(r"\\", "/")),
-    Slip("a letter that looks like a digit", _digits),
-    Slip("a port", _replace(rf"(?<=\]):\d+|(?<![:\d.])({_IPV4}):\d+", r"\1")),
-    Slip("brackets", _replace(r"[\[\](){}]")),
-    Slip("a zone", _replace(r"%[^/\s-]*")),
-    Slip("a netmask instead of a prefix length", _prefix_length),
-    Slip(
+TYPOS: Final = (
+    Typo("quotes inside the text", _replace("[\"'`]")),
+    Typo("a comment inside the text", _replace(r"\s*#.*")),
+    Typo('the "- " of a list inside the text', _replace(r"^\s*-\s+")),
+    Typo("a comma or semicolon at the end", _replace(r"[\s,;]*[,;]\s*$")),
+    Typo('a "," instead of a "."', _replace(r"(?<=\d),(?=\d)", ".")),
+    Typo("a scheme as of a URL", _replace(r"^\s*[A-Za-z][A-Za-z0-9+.]*://")),
+    Typo('a "\\" instead of a "/"', _replace(r"\\", "/")),
+    Typo("a letter that looks like a digit", _digits),
+    Typo("a port", _replace(rf"(?<=\]):\d+|(?<![:\d.])({_IPV4}):\d+", r"\1")),
+    Typo("brackets", _replace(r"[\[\](){}]")),
+    Typo("a zone", _replace(r"%[^/\s-]*")),
+    Typo("a netmask instead of a prefix length", _prefix_length),
+    Typo(
         'a "/" between two addresses',
         _replace(rf"^\s*({_IPV4})\s*/\s*(?!255|0)({_IPV4})", r"\1-\2"),
     ),
-    Slip('no "-" between its two ends', _replace(r"\s*(?:\.{2,}|~|[-=]+>|\bto\b|_|--+)\s*", "-")),
-    Slip("white space at the start", str.lstrip),
-    Slip("white space at the end", str.rstrip),
-    Slip("white space inside", _replace(r"\s+")),
-    Slip("a placeholder for any number", _wildcard_to_prefix),
-    Slip("leading zeros", _strip_leading_zeros),
-    Slip("an address of fewer than four parts", _pad_to_four_octets),
-    Slip("a prefix length in a range", _replace(r"/\d+(?=\s*-)|(-[^-/]+)/\d+\s*$", r"\1")),
-    Slip("a range with a shortened end", _complete_range_end),
-    Slip("a range that ends before it starts", _swap_reversed_ends),
-    Slip("no prefix length", _add_host_prefix_length),
+    Typo('no "-" between its two ends', _replace(r"\s*(?:\.{2,}|~|[-=]+>|\bto\b|_|--+)\s*", "-")),
+    Typo("white space at the start", str.lstrip),
+    Typo("white space at the end", str.rstrip),
+    Typo("white space inside", _replace(r"\s+")),
+    Typo("a placeholder for any number", _wildcard_to_prefix),
+    Typo("leading zeros", _strip_leading_zeros),
+    Typo("an address of fewer than four parts", _pad_to_four_octets),
+    Typo("a prefix length in a range", _replace(r"/\d+(?=\s*-)|(-[^-/]+)/\d+\s*$", r"\1")),
+    Typo("a range with a shortened end", _complete_range_end),
+    Typo("a range that ends before it starts", _swap_reversed_ends),
+    Typo("no prefix length", _add_host_prefix_length),
 )
 """The known typing mistakes. Order matters: some show only once earlier ones are corrected."""

@@ -4,10 +4,10 @@ Pure; `now` is monotonic seconds. It needs neither the gossip nor frames of the 
 
 1. A speaker deletes other nodes' objects for the addresses that it announces. If one is recreated,
    the speaker marks its own object as contested.
-2. A node whose object was recreated and has that mark is a *rival*: it announces the address too.
+2. A node whose object was recreated and has that mark announces the address too: a duplicate.
    A dead or former owner does not recreate its object. Other programs, and speakers that only
    answer on behalf of an absent one, set no mark.
-3. A rival is reported until it withdraws the address and deletes its object. To notice a rival's
+3. A duplicate is reported until it withdraws the address and deletes its object. To notice its
    death, its object is still deleted every `CHECK_S`, and has to be recreated.
 """
 
@@ -68,30 +68,30 @@ class _Other:
     addresses: frozenset[str] = frozenset()
     missing_since: float = inf
     has_returned: bool = False
-    is_rival: bool = False
+    is_duplicate: bool = False
     check_at: float = inf
 
     def is_reported(self, now: float) -> bool:
         has_lasted = min(now, self.missing_since) >= self.since + REPORT_AFTER_S
-        return self.is_rival and has_lasted and now < self.missing_since + RETURN_S
+        return self.is_duplicate and has_lasted and now < self.missing_since + RETURN_S
 
     def deadlines(self) -> list[float]:
-        of_rival = [self.since + REPORT_AFTER_S, self.check_at, self.missing_since + RETURN_S]
-        return [self.missing_since + MEMORY_S, *(of_rival if self.is_rival else ())]
+        of_duplicate = [self.since + REPORT_AFTER_S, self.check_at, self.missing_since + RETURN_S]
+        return [self.missing_since + MEMORY_S, *(of_duplicate if self.is_duplicate else ())]
 
 
 @dataclass(slots=True)
-class _Contest:
+class _OtherNodes:
     own: frozenset[str]
     others: dict[str, _Other] = field(default_factory=dict)
     truce_at: float = -inf
 
 
-class Rivals:
+class DuplicateAnnouncers:
     """Detects from ServiceL2Status objects which other nodes announce this node's Services."""
 
     def __init__(self) -> None:
-        self._contests: dict[ServiceKey, _Contest] = {}
+        self._services: dict[ServiceKey, _OtherNodes] = {}
         self._last_check_at = -inf
 
     def observe(
@@ -107,9 +107,9 @@ class Rivals:
         Objects that list only addresses outside `own` are ignored. An empty `own` means that this
         node announces all of the Service's addresses.
         """
-        contest = self._contests.pop(key, None)
-        if contest is None or contest.own != own:
-            contest = _Contest(own)
+        service = self._services.pop(key, None)
+        if service is None or service.own != own:
+            service = _OtherNodes(own)
         present = set()
         for obj in sorted(foreign, key=lambda obj: obj.metadata.uid):
             if (labels := obj.labels) is None or labels.node in present:
@@ -118,20 +118,20 @@ class Rivals:
             if own and listed and own.isdisjoint(listed):
                 continue
             present.add(labels.node)
-            other = contest.others.setdefault(labels.node, _Other(uid=obj.metadata.uid, since=now))
+            other = service.others.setdefault(labels.node, _Other(uid=obj.metadata.uid, since=now))
             other.addresses = listed
             self._see(other, obj.metadata.uid, is_marked=labels.is_contested, now=now)
-        for node in contest.others.keys() - present:
-            other = contest.others[node]
+        for node in service.others.keys() - present:
+            other = service.others[node]
             other.missing_since = min(other.missing_since, now)
             if now >= other.missing_since + MEMORY_S:
-                del contest.others[node]
-        if contest.others:
-            self._contests[key] = contest
+                del service.others[node]
+        if service.others:
+            self._services[key] = service
 
     def forget(self, key: ServiceKey) -> None:
         """Forget which other nodes announce a Service, as this node no longer does."""
-        self._contests.pop(key, None)
+        self._services.pop(key, None)
 
     def is_contested(self, key: ServiceKey) -> bool:
         """Return whether another node recreated its deleted ServiceL2Status for this Service.
@@ -139,7 +139,7 @@ class Rivals:
         That node may announce the address too, so this node marks its own ServiceL2Status as
         contested.
         """
-        return any(other.has_returned for other in self._rivals_of(key).values())
+        return any(other.has_returned for other in self._duplicates_of(key).values())
 
     def spared(self, key: ServiceKey, *, now: float) -> set[str]:
         """Return the uids of other nodes' ServiceL2Status objects that must not be deleted now.
@@ -147,8 +147,8 @@ class Rivals:
         Those nodes are known to announce the Service too. Their objects are deleted only
         periodically, to check that a live speaker recreates them.
         """
-        others = self._rivals_of(key).values()
-        return {other.uid for other in others if other.is_rival and now < other.check_at}
+        others = self._duplicates_of(key).values()
+        return {other.uid for other in others if other.is_duplicate and now < other.check_at}
 
     def take_truce(self, key: ServiceKey, *, now: float) -> bool:
         """Return whether to reset the backoff for rewriting this node's ServiceL2Status.
@@ -156,19 +156,19 @@ class Rivals:
         That is so while another node announces the Service too: it deletes our object to check that
         we are alive, and expects it back promptly. True at most once in `RETURN_S`.
         """
-        contest = self._contests.get(key)
-        if contest is None or now < contest.truce_at + RETURN_S:
+        service = self._services.get(key)
+        if service is None or now < service.truce_at + RETURN_S:
             return False
         if not any(
-            other.is_rival and other.missing_since == inf for other in contest.others.values()
+            other.is_duplicate and other.missing_since == inf for other in service.others.values()
         ):
             return False
-        contest.truce_at = now
+        service.truce_at = now
         return True
 
     def overlaps(self, key: ServiceKey, *, now: float) -> Overlaps:
         """Return the other nodes that have announced a Service long enough to be reported."""
-        others = self._rivals_of(key).items()
+        others = self._duplicates_of(key).items()
         return {node: other.addresses for node, other in others if other.is_reported(now)}
 
     def next_deadline(self, key: ServiceKey, *, now: float) -> float:
@@ -177,11 +177,11 @@ class Rivals:
         The timers say when to report the double announcement, when to check that the other node is
         alive, and when to forget that node. Without a timer, the result is infinite.
         """
-        times = (at for other in self._rivals_of(key).values() for at in other.deadlines())
+        times = (at for other in self._duplicates_of(key).values() for at in other.deadlines())
         return min((at for at in times if at > now), default=inf)
 
-    def _rivals_of(self, key: ServiceKey) -> dict[str, _Other]:
-        return self._contests[key].others if key in self._contests else {}
+    def _duplicates_of(self, key: ServiceKey) -> dict[str, _Other]:
+        return self._services[key].others if key in self._services else {}
 
     def _see(self, other: _Other, uid: str, *, is_marked: bool, now: float) -> None:
         if now >= other.missing_since + RETURN_S:
@@ -191,7 +191,7 @@ class Rivals:
             other.uid = uid
             other.has_returned = True
             other.check_at = inf
-        other.is_rival = other.has_returned and is_marked
-        if other.is_rival and other.check_at == inf:
+        other.is_duplicate = other.has_returned and is_marked
+        if other.is_duplicate and other.check_at == inf:
             other.check_at = max(now + CHECK_S, self._last_check_at + CHECKS_APART_S)
             self._last_check_at = other.check_at

@@ -12,11 +12,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from ferrolb.model import IPAddress, ServiceKey
-    from ferrolb.speaker.rivals import Overlaps
+    from ferrolb.speaker.duplicate_announcers import Overlaps
     from ferrolb.speaker.shared import Shared
 
 
-class RivalReports:
+class DuplicateReports:
     """Keeps a Warning on each Service for as long as another speaker announces it too."""
 
     def __init__(

@@ -22,8 +22,8 @@ def election_with(node=WELL, endpoints=EVERYWHERE, **spec):
 
 
 def winner(election, service=SERVICE, **more):
-    [contest] = election.layer2(service, **more)
-    return contest.verdict().leader
+    [address_election] = election.layer2(service, **more)
+    return address_election.verdict().leader
 
 
 @pytest.mark.parametrize(
@@ -38,14 +38,14 @@ def winner(election, service=SERVICE, **more):
     ],
 )
 def test_what_speaks_against_a_node(node, service, endpoints, word):
-    [contest] = election_with(node, endpoints).layer2(service)
-    assert contest.why_not(B) is find_reason(word) is not None
+    [election] = election_with(node, endpoints).layer2(service)
+    assert election.why_not(B) is find_reason(word) is not None
 
 
 def test_nothing_speaks_against_the_winner_or_a_node_that_loses_by_weight():
     preference = prefer((1, match(node=A)))
-    [contest] = election_with(endpoints=ENDING, preferredNodeSelectors=preference).layer2(SERVICE)
-    assert (contest.key, contest.why_not(A), contest.why_not(B)) == (SERVICE.key, None, None)
+    [election] = election_with(endpoints=ENDING, preferredNodeSelectors=preference).layer2(SERVICE)
+    assert (election.key, election.why_not(A), election.why_not(B)) == (SERVICE.key, None, None)
 
 
 def test_every_finding_has_words_for_users():
@@ -70,10 +70,13 @@ def test_assumed_endpoints_count_only_without_known_ones(known, node):
 
 def test_a_node_whose_plugin_restarts_keeps_what_it_has_and_gets_nothing_new():
     election = election_with(replace(WELL, is_plugin_restarting=True))
-    [contest] = election.layer2(SERVICE)
-    assert [contest.verdict(owner=owner).leader for owner in (None, B)] == [A, B]
-    assert [contest.ranking(owner=owner).leader for owner in (None, B)] == [A, B]
-    assert (contest.why_not(B).word, contest.why_not(B, owner=B)) == ("pluginRestarting", None)
+    [address_election] = election.layer2(SERVICE)
+    assert [address_election.verdict(owner=owner).leader for owner in (None, B)] == [A, B]
+    assert [address_election.ranking(owner=owner).leader for owner in (None, B)] == [A, B]
+    assert (address_election.why_not(B).word, address_election.why_not(B, owner=B)) == (
+        "pluginRestarting",
+        None,
+    )
     bgp = parse_routing(peer_object(), bgp_ad())
     assert election.bgp(SERVICE, bgp).decide(B, bgp).reason == "networkPluginRestarting"
     announcing = replace(election, bgp_announcers={SERVICE.key: [B]})
@@ -82,7 +85,7 @@ def test_a_node_whose_plugin_restarts_keeps_what_it_has_and_gets_nothing_new():
 
 def test_a_node_in_maintenance_leaves_its_routes_only_to_one_with_a_session():
     bgp = parse_routing(peer_object(), bgp_ad())
-    contest = election_with(RESTING).bgp(SERVICE, bgp)
-    assert (contest.may_give_way(A), contest.may_give_way(B)) == (False, True)
-    assert contest.decide(B, bgp).reason == "nodeInMaintenance"
-    assert isinstance(contest.decide(B, bgp, sessions={A: frozenset()}), Advertise)
+    election = election_with(RESTING).bgp(SERVICE, bgp)
+    assert (election.may_give_way(A), election.may_give_way(B)) == (False, True)
+    assert election.decide(B, bgp).reason == "nodeInMaintenance"
+    assert isinstance(election.decide(B, bgp, sessions={A: frozenset()}), Advertise)

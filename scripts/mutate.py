@@ -234,7 +234,7 @@ def main() -> None:
     parser.add_argument("--package", nargs="+", choices=SCOPES, default=SCOPES, help="default: all")
     parser.add_argument("--seed", type=int, default=1, help="chooses the sample; default: 1")
     parser.add_argument("--size", type=int, help="default: 40; allocation 300, leader-election 100")
-    parser.add_argument("--only", nargs="+", default=["*"], help="names of mutants: '*.cooling.*'")
+    parser.add_argument("--only", nargs="+", default=["*"], help="names of mutants: '*.waiting.*'")
     parser.add_argument("--jobs", type=int, default=1, help="mutants at a time; default: 1")
     parser.add_argument(
         "--seconds",

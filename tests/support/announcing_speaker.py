@@ -34,7 +34,7 @@ from ferrolb.protocols.arp_ndp import Announcer, ArpBudget
 from ferrolb.protocols.records import NodeInterface
 from ferrolb.speaker.interfaces.announcer import AnnouncerHandle
 from ferrolb.speaker.layer2.services import ServiceAnnouncer
-from ferrolb.speaker.life import Life, Phase
+from ferrolb.speaker.lifecycle import Lifecycle, Phase
 from ferrolb.speaker.reports import Reports
 
 NODE = NodeName("n1")
@@ -57,7 +57,7 @@ class AnnouncingSpeaker:
         self.endpoints = EndpointIndex(lambda _key: None)
         self.slices.subscribe(self.endpoints.on_change)
         self.registry = new_registry()
-        self.life = Life(Phase.RESUMING)
+        self.life = Lifecycle(Phase.RESUMING)
         self.now = 0.0
         self.wakes: list[float] = []
         self.machine = Ownership(

@@ -174,6 +174,16 @@ _MOVED: Final = {
     **_renamed("decisions.election", marks="metadata"),
     **_renamed("speaker.members", reunion="partition_recovery"),
     **_renamed("decisions.config", slips="typos"),
+    **_renamed("diagnostics.explain", census="service_counts"),
+    **_renamed("diagnostics.ui", strips="usage_bars"),
+    **_renamed("platform.kube.api", lanes="connection_pool"),
+    **_renamed("platform.runtime", pieces="chunks"),
+    **_renamed("protocols.gossip", turns="step_runner"),
+    **_renamed("sandbox.envtest", crew="child_processes"),
+    **_renamed("sandbox.envtest", workplace="work_directory"),
+    **_renamed("speaker.facts", onsets="first_seen"),
+    **_renamed("speaker", life="lifecycle"),
+    **_renamed("controller", bystander="webhook_only"),
 }
 """The new path of each moved module or package, by its old path; both omit `ferrolb.`.
 

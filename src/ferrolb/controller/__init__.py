@@ -6,8 +6,8 @@ decisions, and `platform.kube` sends the requests.
 
 from __future__ import annotations
 
-from ferrolb.controller.bystander import run_bystander
 from ferrolb.controller.options import ControllerOptions
 from ferrolb.controller.program import run_controller
+from ferrolb.controller.webhook_only import run_bystander
 
 __all__ = ["ControllerOptions", "run_bystander", "run_controller"]

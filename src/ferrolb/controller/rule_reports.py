@@ -25,7 +25,7 @@ from ferrolb.platform.kube import contents, service_from
 
 if TYPE_CHECKING:
     from ferrolb.controller.watches import Watches
-    from ferrolb.decisions.assign import Breach, Engine
+    from ferrolb.decisions.assign import Engine, RuleViolation
     from ferrolb.decisions.config import Condition
     from ferrolb.model import Json, PoolSet
     from ferrolb.platform.kube import Change, RawObject, ServiceObject
@@ -45,7 +45,7 @@ class RuleReports:
         self._reservations = 0
         # the object is deleted with the Pod of the leader, which is just when it is needed
         self._deleted_state: Json = None
-        self._breaches: tuple[Breach, ...] = ()
+        self._breaches: tuple[RuleViolation, ...] = ()
         self._changes = 0
         self._compared_at = -inf
 
@@ -85,14 +85,14 @@ class RuleReports:
 
     def pause_s(self) -> float:
         """Return the seconds to wait before `are_outdated`, which may look at every Service."""
-        if self._engine.cooling.changes != self._changes:
+        if self._engine.reuse_delay.changes != self._changes:
             return 0.0
         interval_s = max(MIN_INTERVAL_S, self._reservations / _RESERVATIONS_PER_S)
         return max(self._compared_at + interval_s - clock.now(), 0.0)
 
     def are_outdated(self) -> bool:
         """Return whether freed addresses or pool-rule violations differ from the last report."""
-        if self._engine.cooling.changes != self._changes:
+        if self._engine.reuse_delay.changes != self._changes:
             return True
         # only a reservation can become unmet without a change of its pool
         if not (self._reservations or self._breaches):
@@ -112,7 +112,7 @@ class RuleReports:
 
     def conditions(self) -> list[Condition]:
         """Return the status condition that lists freed addresses, if a pool delays their reuse."""
-        cooling = self._engine.cooling
+        cooling = self._engine.reuse_delay
         now = clock.now()
         self._changes = cooling.changes
         if not self._has_delays:

@@ -47,7 +47,7 @@ from ferrolb.model import (
     ServiceKey,
 )
 from ferrolb.protocols.arp_ndp import Announcer, ArpBudget
-from ferrolb.vip.cluster_words import ClusterWords
+from ferrolb.vip.cluster_tags import ClusterTags
 from ferrolb.vip.server import STEADY_S, Check, Checks, LastChecks, Server
 
 if TYPE_CHECKING:
@@ -101,7 +101,7 @@ class Holder:
         """
         self.node: Final = node
         self._addresses = addresses
-        self.cluster: Final = ClusterWords(addresses)
+        self.cluster: Final = ClusterTags(addresses)
         self._is_routed = is_routed
         self._lifetime_s = lifetime_s
         self._acted_at = now

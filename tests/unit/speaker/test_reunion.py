@@ -4,13 +4,13 @@ import asyncio
 
 from tests.fakes.virtual_time import run_virtual
 
-from ferrolb.speaker.life import Input, Life, Phase
+from ferrolb.speaker.lifecycle import Input, Lifecycle, Phase
 from ferrolb.speaker.members.partition_recovery import SETTLED_S, PartitionRecovery
 
 
 async def said_after(*steps, decided=True):
     """Take steps, pairs of a moment and `merged` or `revived`; return what came of them when."""
-    life = Life(Phase.ANNOUNCING)
+    life = Lifecycle(Phase.ANNOUNCING)
     start, said = asyncio.get_running_loop().time(), []
     passes = asyncio.Event()
     if decided:
@@ -73,7 +73,7 @@ def test_who_was_never_taken_for_gone_says_nothing_of_itself():
 
 def test_meeting_before_anything_is_announced_is_no_matter():
     async def start():
-        life = Life()
+        life = Lifecycle()
         said = []
         idle = asyncio.Event()
         idle.set()

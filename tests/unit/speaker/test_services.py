@@ -39,7 +39,7 @@ from ferrolb.platform.kube import (
 )
 from ferrolb.protocols.arp_ndp import ArpPacket, Interface, Reply, encode_arp
 from ferrolb.speaker.layer2.services import Announced
-from ferrolb.speaker.life import Input
+from ferrolb.speaker.lifecycle import Input
 
 
 @pytest.fixture

@@ -20,15 +20,15 @@ from ferrolb.decisions.assign.outcome import Outcome
 from ferrolb.decisions.assign.shadow import Shadow
 from ferrolb.decisions.assign.urgency import Urgency
 from ferrolb.decisions.assign.uses import uses_of_node, uses_of_service
-from ferrolb.decisions.ipam import Breach
+from ferrolb.decisions.ipam import RuleViolation
 from ferrolb.model import MESSAGE_LIMIT_BYTES
 
 __all__ = [
     "MESSAGE_LIMIT_BYTES",
     "POOL_REASONS",
-    "Breach",
     "Engine",
     "Outcome",
+    "RuleViolation",
     "Shadow",
     "Urgency",
     "address_request_of",

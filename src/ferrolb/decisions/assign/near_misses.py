@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.ipam import Breach
+from ferrolb.decisions.ipam import RuleViolation
 from ferrolb.model import PoolRule, quote
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ _MIN_LETTERS: Final = 3
 """Shorter names all resemble each other."""
 
 
-def find_near_misses(pools: PoolSet, services: Collection[ServiceKey]) -> Iterator[Breach]:
+def find_near_misses(pools: PoolSet, services: Collection[ServiceKey]) -> Iterator[RuleViolation]:
     """Yield each unused line that has the wrong namespace for a Service, or a typing error."""
     unused = {key for key in pools.reserved if key not in services}
     namespaces = {key.namespace for key in unused}
@@ -28,7 +28,7 @@ def find_near_misses(pools: PoolSet, services: Collection[ServiceKey]) -> Iterat
         for line in map(lines.get, _variants(key, namespaces)):
             if line is not None and line in unused and not _are_numbered(line.name, key.name):
                 unused.remove(line)
-                yield Breach(
+                yield RuleViolation(
                     pool=pools.reserved[line].pool,
                     rule=PoolRule.RESERVE,
                     services=(key,),

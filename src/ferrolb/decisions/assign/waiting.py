@@ -55,7 +55,7 @@ def waits_after(request: Request, refusals: Sequence[Refused], *, also: Waits = 
     )
 
 
-class WaitingRoom:
+class WaitingServices:
     """An index of Services that lack an address, by the addresses and pools they wait for.
 
     When an address is freed, all Services that wait for it are requeued, because which of them can

@@ -13,7 +13,7 @@ from ferrolb.decisions.ipam.foreign import ForeignUse, Owner, UseKind
 from ferrolb.decisions.ipam.occupancy import AddressChange
 from ferrolb.decisions.ipam.pools import PoolUsage, is_compatible, why_reserved
 from ferrolb.decisions.ipam.refusal import Refused
-from ferrolb.decisions.ipam.rules import Breach
+from ferrolb.decisions.ipam.rules import RuleViolation
 from ferrolb.decisions.ipam.sharing import why_not_joined
 
 __all__ = [
@@ -21,12 +21,12 @@ __all__ = [
     "Allocation",
     "Allocator",
     "Assigned",
-    "Breach",
     "Claim",
     "ForeignUse",
     "Owner",
     "PoolUsage",
     "Refused",
+    "RuleViolation",
     "Terms",
     "UseKind",
     "claim_of",

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ferrolb.decisions.ipam.foreign import UseKind
 from ferrolb.decisions.ipam.refusal import refuse
-from ferrolb.decisions.ipam.rules import Breach
+from ferrolb.decisions.ipam.rules import RuleViolation
 from ferrolb.model import PoolRule, Reason, ServiceKey, quote, quote_some
 
 if TYPE_CHECKING:
@@ -30,11 +30,11 @@ def reserved_for_others(state: PoolState, key: ServiceKey, ip: IPAddress) -> Ref
 
 def unmet_reservations(
     state: PoolState, allocations: Mapping[ServiceKey, Allocation], occupancy: Occupancy
-) -> Iterator[Breach]:
+) -> Iterator[RuleViolation]:
     """Yield each reserved address that others use, and each named Service that has another."""
 
-    def breach(services: list[ServiceKey], detail: str) -> Breach:
-        return Breach(
+    def breach(services: list[ServiceKey], detail: str) -> RuleViolation:
+        return RuleViolation(
             pool=state.name, rule=PoolRule.RESERVE, services=tuple(services), detail=detail
         )
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Breach:
+class RuleViolation:
     """Services that keep addresses against a pool restriction, such as an exclusion or a quota."""
 
     pool: PoolName
@@ -79,7 +79,7 @@ def limit_reached(pool: Pool, claim: Claim) -> Refused:
     return refuse(Reason.NAMESPACE_LIMIT, text, pool.name, cause=cause)
 
 
-def breaches_of(state: PoolState, held: Mapping[ServiceKey, Allocation]) -> Iterator[Breach]:
+def breaches_of(state: PoolState, held: Mapping[ServiceKey, Allocation]) -> Iterator[RuleViolation]:
     """Yield each pool restriction, such as a quota, with the Services in `held` that break it."""
     rules = state.pool.rules
     broken = {
@@ -100,4 +100,4 @@ def breaches_of(state: PoolState, held: Mapping[ServiceKey, Allocation]) -> Iter
     }
     for rule, keys in broken.items():
         if keys:
-            yield Breach(pool=state.name, rule=rule, services=tuple(sorted(keys)))
+            yield RuleViolation(pool=state.name, rule=rule, services=tuple(sorted(keys)))

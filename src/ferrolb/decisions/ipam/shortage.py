@@ -54,7 +54,7 @@ def _other_causes(claim: Claim, state: PoolState, version: int) -> Iterator[str]
         yield f"{PoolRule.RESERVE} keeps some of its addresses for particular Services"
     elif not space.capacity:
         yield "avoidBuggyIPs leaves out all its addresses"
-    if any(state.position_of(ip) is not None for ip in state.holdbacks.against(claim.key)):
+    if any(state.position_of(ip) is not None for ip in state.namespace_holds.against(claim.key)):
         yield "for a few seconds, a deleted Service's address stays with its namespace"
     if space.has_exclusions:
         yield f"{PoolRule.EXCLUDE} leaves out some of its addresses"

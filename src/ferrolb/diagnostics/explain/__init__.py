@@ -10,7 +10,6 @@ from ferrolb.diagnostics.explain.address import explain_address, users_of
 from ferrolb.diagnostics.explain.backends import are_backends_unread
 from ferrolb.diagnostics.explain.candidates import next_hops
 from ferrolb.diagnostics.explain.catalogue import CATALOGUE, Entry, Finding, Kind
-from ferrolb.diagnostics.explain.census import MAX_EXPLAINED, Census, State
 from ferrolb.diagnostics.explain.checks.assignments import overwritten_services
 from ferrolb.diagnostics.explain.checks.examination import Examination
 from ferrolb.diagnostics.explain.checks.failover import silent_nodes
@@ -36,6 +35,7 @@ from ferrolb.diagnostics.explain.programs import controller_problem, unreached_w
 from ferrolb.diagnostics.explain.segment import carried_by_node, stand_ins
 from ferrolb.diagnostics.explain.service import diagnose
 from ferrolb.diagnostics.explain.service_answer import explain_service
+from ferrolb.diagnostics.explain.service_counts import MAX_EXPLAINED, ServiceCounts, State
 from ferrolb.diagnostics.explain.sessions import session_state
 from ferrolb.diagnostics.explain.status import (
     cluster_status,
@@ -50,7 +50,6 @@ from ferrolb.diagnostics.explain.verdicts import Verdicts
 __all__ = [
     "CATALOGUE",
     "MAX_EXPLAINED",
-    "Census",
     "Connection",
     "Entry",
     "Examination",
@@ -58,6 +57,7 @@ __all__ = [
     "Health",
     "Kind",
     "Migration",
+    "ServiceCounts",
     "Stage",
     "State",
     "Symptom",

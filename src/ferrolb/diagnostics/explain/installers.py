@@ -17,7 +17,7 @@ CHART_ANNOTATION: Final = "ferrolb.io/chart"
 """The annotation of workloads from FerroLB's chart, with the name that the chart had."""
 
 
-class Way(Enum):
+class InstallMethod(Enum):
     """What has made a workload. It decides where a user changes the workload's settings."""
 
     OPERATOR = auto()
@@ -101,12 +101,12 @@ def operator_object_of(workload: Json) -> str:
     return next((text_at(one, "name") for one in owners if text_at(one, "kind") == "MetalLB"), "")
 
 
-def way_of(workload: Json) -> Way:
+def way_of(workload: Json) -> InstallMethod:
     """Return what has made a Deployment or DaemonSet."""
     marks = marks_of(workload)
     if operator_object_of(workload):
-        return Way.OPERATOR
+        return InstallMethod.OPERATOR
     if CHART_ANNOTATION in marks:
-        return Way.CHART
+        return InstallMethod.CHART
     is_metallbs = text_at(marks, "helm.sh/chart").startswith("metallb")
-    return Way.METALLB_CHART if is_metallbs else Way.MANIFEST
+    return InstallMethod.METALLB_CHART if is_metallbs else InstallMethod.MANIFEST

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import of_admission
 from ferrolb.diagnostics.explain.finding import age_s
-from ferrolb.diagnostics.explain.installers import Way, way_of
+from ferrolb.diagnostics.explain.installers import InstallMethod, way_of
 from ferrolb.diagnostics.explain.refusal_texts import (
     Refusal,
     Refuser,
@@ -233,8 +233,8 @@ def _by_scc(shortfall: _Shortfall) -> Finding:
         f"--serviceaccount={namespace}:{account}",
     )
     by_way = {
-        Way.CHART: of_admission.BY_SCC_WITH_CHART,
-        Way.MANIFEST: of_admission.BY_SCC_WITH_MANIFEST,
+        InstallMethod.CHART: of_admission.BY_SCC_WITH_CHART,
+        InstallMethod.MANIFEST: of_admission.BY_SCC_WITH_MANIFEST,
     }
     entry = by_way.get(way_of(shortfall.workload), of_admission.BY_SCC)
     return entry(pod=pod, why=why, scc=scc, account=account, fix=fix)

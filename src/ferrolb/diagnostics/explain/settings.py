@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.installers import (
+    InstallMethod,
     Source,
-    Way,
     installer_of,
     operator_object_of,
     way_of,
@@ -31,7 +31,7 @@ def set_failover_time(snapshot: Snapshot, node: NodeName, time: str, *, has_flag
         return kubectl.patch_spec(ref, {"speakerConfig": config})
     value = f"speaker.failoverTime={time}"
     installer = installer_of(deployment)
-    if installer and way_of(deployment) is Way.METALLB_CHART:
+    if installer and way_of(deployment) is InstallMethod.METALLB_CHART:
         annotation = f"ferrolb.io/failover-time: {time}"
         return advice(f"in the values of {installer}, add {annotation} to speaker.podAnnotations")
     if installer and installer.source is Source.HELM:
@@ -41,7 +41,9 @@ def set_failover_time(snapshot: Snapshot, node: NodeName, time: str, *, has_flag
         return advice(f"set {value} in the file with all your values, and run: {upgrade}")
     if installer:
         setting = (
-            value if way_of(deployment) is Way.CHART else f"--failover-time={time} on the speakers"
+            value
+            if way_of(deployment) is InstallMethod.CHART
+            else f"--failover-time={time} on the speakers"
         )
         return advice(f"in the source of {installer}, set {setting}")
     pod = snapshot.installation.speakers.get(node)
@@ -56,7 +58,7 @@ def set_failover_time(snapshot: Snapshot, node: NodeName, time: str, *, has_flag
 def allow_marking(snapshot: Snapshot, namespace: str) -> str:
     """Return the step that grants the rights of `--drop-dead-endpoints` in a namespace."""
     deployment = _controller_deployment(snapshot)
-    if way_of(deployment) is Way.CHART:
+    if way_of(deployment) is InstallMethod.CHART:
         return advice(f"upgrade the release, with {namespace} in the chart value dropDeadEndpoints")
     installation = snapshot.installation
     account = next((pod.account for pod in installation.controllers), "") or "controller"
@@ -87,11 +89,11 @@ def place_of_setting(workload: JsonObject, value: str, *, by_operator: str) -> s
     """Return where to set a part of a workload's Pods, given its names in chart and operator."""
     program = program_of(workload)
     match way_of(workload):
-        case Way.OPERATOR:
+        case InstallMethod.OPERATOR:
             return f"{program}Config.{by_operator} of the MetalLB object"
-        case Way.CHART | Way.METALLB_CHART:
+        case InstallMethod.CHART | InstallMethod.METALLB_CHART:
             return f"the chart value {program}.{value}"
-        case Way.MANIFEST:
+        case InstallMethod.MANIFEST:
             return f"the Pod template of {text_at(workload, 'metadata', 'name')}"
 
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from ferrolb.diagnostics.explain.backends import are_backends_unread
 from ferrolb.diagnostics.explain.catalogue import Kind, of_requests, of_services
-from ferrolb.diagnostics.explain.census import State
 from ferrolb.diagnostics.explain.service import diagnose
+from ferrolb.diagnostics.explain.service_counts import State
 from ferrolb.diagnostics.explain.unanswered import unanswered_probes
 from ferrolb.diagnostics.explain.verdict import DOUBTS, Health, Verdict, judge
 from ferrolb.diagnostics.report import Severity, advice, command, count_of
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
 
     from ferrolb.diagnostics.explain.catalogue import Finding
-    from ferrolb.diagnostics.explain.census import Census
     from ferrolb.diagnostics.explain.clients import Connection
+    from ferrolb.diagnostics.explain.service_counts import ServiceCounts
     from ferrolb.model import JsonObject, ServiceKey
 
 
@@ -28,23 +28,23 @@ class Verdicts:
 
     def __init__(
         self,
-        census: Census,
+        service_counts: ServiceCounts,
         *,
         connections: Mapping[ServiceKey, Connection] | None = None,
         ignore: Collection[str] = (),
     ) -> None:
-        census.examine()
-        self.census = census
-        self._snapshot = census.examination.decisions.snapshot
+        service_counts.examine()
+        self.service_counts = service_counts
+        self._snapshot = service_counts.examination.decisions.snapshot
         self._connections = connections or {}
-        self.by_service = {key: self._judge(key, ignore) for key in census.diagnoses}
+        self.by_service = {key: self._judge(key, ignore) for key in service_counts.diagnoses}
 
     def of_announced(self) -> Counter[Health]:
         """Return how many of the announced Services have each verdict."""
         return Counter(
             verdict.health
             for key, verdict in self.by_service.items()
-            if self.census.states[key] is State.SERVED
+            if self.service_counts.states[key] is State.SERVED
         )
 
     @property
@@ -61,7 +61,7 @@ class Verdicts:
                 groups.setdefault(kind, {})[key] = doubt
         yield from sorted(map(_summary, groups.values()), key=lambda each: DOUBTS.index(each.code))
         reached = (key for key, connection in self._connections.items() if connection.is_proof)
-        yield from unanswered_probes(self.census.examination, {*reached, *self.by_service})
+        yield from unanswered_probes(self.service_counts.examination, {*reached, *self.by_service})
 
     def is_weak(self, finding: Finding) -> bool:
         """Return whether a finding is a remark or doubt that healthy Services often get."""
@@ -75,7 +75,7 @@ class Verdicts:
 
     def gaps(self) -> Iterator[str]:
         """Yield phrases for what `explain` would know, and these verdicts do not."""
-        if unexamined := len(self.census.states) - len(self.by_service):
+        if unexamined := len(self.service_counts.states) - len(self.by_service):
             yield f"the verdict on {count_of(unexamined, 'Service')}, which ferrolb explain gives"
         services = (self._snapshot.services[key] for key in self.by_service)
         if unread := sum(are_backends_unread(self._snapshot, service) for service in services):
@@ -86,8 +86,8 @@ class Verdicts:
         return {str(key): verdict.health.value for key, verdict in self.by_service.items()}
 
     def _judge(self, key: ServiceKey, ignore: Collection[str]) -> Verdict:
-        examination = self.census.examination
-        found = self.census.diagnoses[key]
+        examination = self.service_counts.examination
+        found = self.service_counts.diagnoses[key]
         tried = [self._connections[key]] if key in self._connections else []
         if tried and not tried[0].error:  # a success may disprove findings
             found = diagnose(examination, found.service, tried)
@@ -98,7 +98,7 @@ class Verdicts:
 
         Only with `externalTrafficPolicy: Local` can a policy tell clients from probing nodes.
         """
-        diagnoses = self.census.diagnoses
+        diagnoses = self.service_counts.diagnoses
         findings = diagnoses[key].findings if key in diagnoses else ()
         has_odd_port = any(each.entry is of_services.TARGET_PORT_NOT_DECLARED for each in findings)
         return self._snapshot.services[key].is_local and not has_odd_port

@@ -21,7 +21,7 @@ from ferrolb.diagnostics.history.causes import (
     route_cause,
 )
 from ferrolb.diagnostics.history.changes import Change
-from ferrolb.diagnostics.history.witnesses import Partition, Witnesses
+from ferrolb.diagnostics.history.peer_observations import Partition, PeerObservations
 from ferrolb.diagnostics.report import name_some
 from ferrolb.model import quote_short, quote_some
 
@@ -156,7 +156,7 @@ class _Timeline:
 
     def __init__(self, entries: Sequence[Entry]) -> None:
         self.changes: list[Change] = []
-        self._witnesses = Witnesses(entries)
+        self._witnesses = PeerObservations(entries)
         self._announced: dict[str, dict[str, Change]] = {}  # on layer 2, by Service and address
         self._routes: dict[str, dict[str, Change]] = defaultdict(dict)  # by node and Service
         self._speakers: dict[str, Change] = {}

@@ -14,7 +14,7 @@ from ferrolb.decisions.config import (
 from ferrolb.decisions.connections import DRAINED_CONDITION
 from ferrolb.decisions.election import Rules
 from ferrolb.diagnostics.explain import Kind, ineffective_annotations
-from ferrolb.diagnostics.plan.connections import Fate, Outlook, outlook
+from ferrolb.diagnostics.plan.connections import ConnectionOutcome, ConnectionPrediction, outlook
 from ferrolb.diagnostics.plan.effects import Comparison, Effect, EffectCode, Placement
 from ferrolb.diagnostics.plan.secrets import check_secrets
 from ferrolb.diagnostics.plan.sessions import check_sources, restarts
@@ -41,7 +41,7 @@ from ferrolb.model import (
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
-    from ferrolb.decisions.ipam import Breach
+    from ferrolb.decisions.ipam import RuleViolation
     from ferrolb.diagnostics.plan.change import Change
     from ferrolb.diagnostics.snapshot import Decisions, Snapshot
     from ferrolb.model import JsonObject, ObjectRef
@@ -117,7 +117,7 @@ def answer_plan(
         )
     kept = len(comparison.keys) - len(all_effects)
     outlooks = {effect.key: outlook(comparison, effect) for effect in effects}
-    worst = min(filter(None, outlooks.values()), key=Outlook.rank, default=None)
+    worst = min(filter(None, outlooks.values()), key=ConnectionPrediction.rank, default=None)
     can_hand_over = code == EffectCode.ADDRESS_MOVED and not snapshot.installation.is_metallb
     answer = Answer(
         severity=severity,
@@ -155,7 +155,9 @@ def answer_plan(
     return replace(answer, details=details)
 
 
-def _hand_over(state: Decisions, change: Change, connections: Outlook | None) -> Iterator[str]:
+def _hand_over(
+    state: Decisions, change: Change, connections: ConnectionPrediction | None
+) -> Iterator[str]:
     nodes = sorted(change.drained)
     if Rules.CORDONS in state.rules:
         begin = ["cordon", *nodes]
@@ -164,7 +166,7 @@ def _hand_over(state: Decisions, change: Change, connections: Outlook | None) ->
         begin = ["annotate", "--overwrite", "node", *nodes, f"{MAINTENANCE_ANNOTATION}=true"]
         end = ["annotate", "node", *nodes, f"{MAINTENANCE_ANNOTATION}-"]
     yield command("kubectl", *begin)
-    if connections and connections.fate is Fate.KEPT:
+    if connections and connections.fate is ConnectionOutcome.KEPT:
         yield command(
             "kubectl",
             "wait",
@@ -211,7 +213,7 @@ def _selects_every_pool(state: Decisions) -> dict[ObjectRef, bool]:
     return {ref: kind[ref].selects_every_pool for kind in kinds for ref in kind}
 
 
-def _new_breaches(comparison: Comparison) -> list[Breach]:
+def _new_breaches(comparison: Comparison) -> list[RuleViolation]:
     """Return the pool restrictions that Services would newly violate by keeping their addresses.
 
     These are excluded addresses, retirement, classes, reservations and the limit per namespace.
@@ -234,13 +236,13 @@ def _new_breaches(comparison: Comparison) -> list[Breach]:
     ]
 
 
-def _breach_cause(breach: Breach) -> Cause:
+def _breach_cause(breach: RuleViolation) -> Cause:
     """Return an output line on Services that would keep addresses which their pool now forbids."""
     subject = f"{POOL_KIND}/{breach.pool}"
     return Cause(subject, f"{breach.rule}: {breach.text}", "ruleBroken", severity=Severity.WARNING)
 
 
-def _breach_json(breach: Breach) -> JsonObject:
+def _breach_json(breach: RuleViolation) -> JsonObject:
     """Return as JSON a pool restriction, such as an exclusion, and the Services that violate it."""
     services = [str(key) for key in breach.services]
     return {"pool": breach.pool, "rule": breach.rule.value, "services": [*services]}
@@ -400,7 +402,7 @@ def _nodes(place: Placement) -> dict[str, str]:
     return {ip: nodes.get(ip, "none") for ip in _addresses(place)} if nodes else {}
 
 
-def _json(effect: Effect, connections: Outlook | None) -> JsonObject:
+def _json(effect: Effect, connections: ConnectionPrediction | None) -> JsonObject:
     return {
         "service": str(effect.key),
         "code": effect.code.value,

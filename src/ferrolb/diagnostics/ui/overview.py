@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.diagnostics.explain import (
-    Census,
     Health,
+    ServiceCounts,
     State,
     Verdicts,
     as_sentence,
@@ -23,12 +23,12 @@ from ferrolb.diagnostics.report import Answer, Severity
 from ferrolb.diagnostics.ui.messages import Entry
 from ferrolb.diagnostics.ui.search import words_of
 from ferrolb.diagnostics.ui.sessions import session_rows
-from ferrolb.diagnostics.ui.strips import pool_strips
+from ferrolb.diagnostics.ui.usage_bars import pool_strips
 
 if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.diagnostics.ui.sessions import Cell
-    from ferrolb.diagnostics.ui.strips import Strip
+    from ferrolb.diagnostics.ui.usage_bars import UsageBar
     from ferrolb.model import NodeName, PoolName, Service, ServiceKey
 
 _ANNOUNCED: Final = "announced"
@@ -40,9 +40,9 @@ class Overview:
 
     def __init__(self, decisions: Decisions) -> None:
         self.decisions = decisions
-        self.census = Census(decisions)
-        self._verdicts = Verdicts(self.census)
-        self.status = cluster_status(decisions, census=self.census)
+        self.service_counts = ServiceCounts(decisions)
+        self._verdicts = Verdicts(self.service_counts)
+        self.status = cluster_status(decisions, service_counts=self.service_counts)
         self.failover = readiness(decisions)
         self.problems = [
             Answer(
@@ -68,7 +68,7 @@ class Overview:
         amiss = [health for health in (Health.FAILING, Health.IN_DOUBT) if counts[health]]
         if not amiss:
             return self._announced_count
-        if len(self.census.states) == 1:
+        if len(self.service_counts.states) == 1:
             return f"The only Service is {amiss[0].label}"
         parts = (
             f"{counts[health]:,} {'is' if counts[health] == 1 else 'are'} {health.label}"
@@ -78,8 +78,8 @@ class Overview:
 
     @property
     def _announced_count(self) -> str:
-        counts = self.census.counts()
-        total = len(self.census.states)
+        counts = self.service_counts.counts()
+        total = len(self.service_counts.states)
         if not total:
             return "There are no Services to serve"
         if counts[State.UNKNOWN]:
@@ -132,7 +132,7 @@ class Overview:
         return carried_by_node(self.decisions.facts.values())
 
     @cached_property
-    def pools(self) -> dict[PoolName, list[Strip]]:
+    def pools(self) -> dict[PoolName, list[UsageBar]]:
         """The usage bars of each pool: its free, assigned and reserved addresses."""
         return pool_strips(self.decisions)
 
@@ -151,12 +151,13 @@ class Overview:
         return [
             self.services[key]
             for key, verdict in self._verdicts.by_service.items()
-            if self.census.codes.get(key) == code or (verdict.doubt and verdict.doubt.code == code)
+            if self.service_counts.codes.get(key) == code
+            or (verdict.doubt and verdict.doubt.code == code)
         ]
 
     def _service(self, key: ServiceKey) -> Entry:
         service = self.decisions.snapshot.services[key]
-        state = self.census.states.get(key)
+        state = self.service_counts.states.get(key)
         verdict = self._verdicts.by_service.get(key)
         severity = verdict.health.tone if verdict else Severity.UNKNOWN
         if state is None:
@@ -168,7 +169,7 @@ class Overview:
         else:
             text = _ANNOUNCED
         addresses = tuple(map(str, service.addresses_in_status))
-        nodes = self.census.announcers(key) if state is State.SERVED else ()
+        nodes = self.service_counts.announcers(key) if state is State.SERVED else ()
         words = words_of(str(key), key.name, *addresses, *nodes)
         return Entry(
             "service",

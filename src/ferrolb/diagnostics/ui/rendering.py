@@ -11,7 +11,7 @@ import jinja2
 import markupsafe
 
 from ferrolb.diagnostics.report import count_of, escape, merge_unknown
-from ferrolb.diagnostics.ui.strips import MAX_CELLS
+from ferrolb.diagnostics.ui.usage_bars import MAX_CELLS
 from ferrolb.model import abbreviate
 
 if TYPE_CHECKING:

@@ -24,8 +24,8 @@ from ferrolb.diagnostics.explain import (
 from ferrolb.diagnostics.report import Answer, Severity
 from ferrolb.diagnostics.ui.rendering import render
 from ferrolb.diagnostics.ui.selection import choices, chosen_value, natural, order_of, select
-from ferrolb.diagnostics.ui.strips import Use
 from ferrolb.diagnostics.ui.timeline import Incident, complete_moves, find_incidents
+from ferrolb.diagnostics.ui.usage_bars import Use
 from ferrolb.diagnostics.ui.way import way_of
 from ferrolb.model import (
     BadAddress,
@@ -124,7 +124,7 @@ class Views:
         """The page of one Service: its diagnosis, and the moves of its addresses between nodes."""
         namespace, _, name = question.name.partition("/")
         key = ServiceKey(namespace, name)
-        answer = self._adapt(explain_service(self._overview.census.examination, key))
+        answer = self._adapt(explain_service(self._overview.service_counts.examination, key))
         return {
             "answer": answer,
             "way": way_of(answer, self._decisions.snapshot),
@@ -142,7 +142,9 @@ class Views:
             return {"answer": answer, "way": (), "entries": (), "changes": ()}
         keys = users_of(self._decisions, ip)
         unread = None if keys else self._read_failure_answer(POOL_KIND)
-        answer = unread or self._adapt(explain_address(self._overview.census.examination, ip))
+        answer = unread or self._adapt(
+            explain_address(self._overview.service_counts.examination, ip)
+        )
         return {
             "answer": answer,
             "way": way_of(answer, self._decisions.snapshot),
@@ -175,7 +177,8 @@ class Views:
         return {
             "page": page,
             "answers": {
-                name: explain_node(self._overview.census.examination, name) for name in page.rows
+                name: explain_node(self._overview.service_counts.examination, name)
+                for name in page.rows
             },
             "addresses": {
                 name: sorted({ip for entry in by_node.get(name, ()) for ip in entry.addresses})
@@ -190,7 +193,7 @@ class Views:
         name = NodeName(question.name)
         return {
             "answer": self._read_failure_answer("Node")
-            or self._adapt(explain_node(self._overview.census.examination, name)),
+            or self._adapt(explain_node(self._overview.service_counts.examination, name)),
             "page": _page(self._overview.by_node.get(name, []), question),
             "incidents": [
                 incident
@@ -214,7 +217,10 @@ class Views:
         answers = (
             {}
             if unread
-            else {name: explain_peer(self._overview.census.examination, name) for name in names}
+            else {
+                name: explain_peer(self._overview.service_counts.examination, name)
+                for name in names
+            }
         )
         return {
             "page": page,
@@ -251,7 +257,7 @@ class Views:
 
     def _explain_pool(self, name: PoolName) -> Answer:
         unread = self._read_failure_answer(POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND)
-        return unread or self._adapt(explain_pool(self._overview.census.examination, name))
+        return unread or self._adapt(explain_pool(self._overview.service_counts.examination, name))
 
     def _read_failure_answer(self, *kinds: str) -> Answer | None:
         unread = self._decisions.snapshot.unread

@@ -19,7 +19,7 @@ from ferrolb.platform.kube.api.client import (
     decode_answer,
     parse_object,
 )
-from ferrolb.platform.kube.api.connections import new_lane
+from ferrolb.platform.kube.api.connections import new_transport
 from ferrolb.platform.kube.api.paging import each_page
 from ferrolb.platform.kube.api.rights import Rights, refused_right
 from ferrolb.platform.kube.decoding.convert import allocated_from, condition_from, service_from
@@ -324,7 +324,7 @@ __all__ = [
     "load_key_pair",
     "load_yaml_stream",
     "may_get",
-    "new_lane",
+    "new_transport",
     "node_from",
     "parse_number",
     "parse_object",

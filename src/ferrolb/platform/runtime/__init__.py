@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from ferrolb.platform.runtime.chunks import in_pieces
 from ferrolb.platform.runtime.configuration_log import ConfigurationLog
 from ferrolb.platform.runtime.connections import serve_http
 from ferrolb.platform.runtime.decision_log import DecisionLog
@@ -21,7 +22,6 @@ from ferrolb.platform.runtime.metrics_server import MetricsTls
 from ferrolb.platform.runtime.namespace import DEFAULT_NAMESPACE, own_namespace
 from ferrolb.platform.runtime.object_events import ObjectEvents
 from ferrolb.platform.runtime.pages import Page, Pages
-from ferrolb.platform.runtime.pieces import in_pieces
 from ferrolb.platform.runtime.plain_metrics import PlainMetrics
 from ferrolb.platform.runtime.pod_settings import (
     PodSearch,

@@ -35,8 +35,8 @@ from ferrolb.protocols.gossip.messages import (
 )
 from ferrolb.protocols.gossip.parser import StreamParser
 from ferrolb.protocols.gossip.parts import ENTRIES_A_PART, Parts
+from ferrolb.protocols.gossip.step_runner import StepRunner
 from ferrolb.protocols.gossip.timers import Timer, TimerKind
-from ferrolb.protocols.gossip.turns import Turns
 from ferrolb.protocols.gossip.values import (
     JoinFailed,
     JoinFailure,
@@ -92,7 +92,7 @@ class Streams:
         self._roster = roster
         self._streams: dict[StreamId, _Stream] = {}
         self._last_id = 0
-        self._turns = Turns(context)
+        self._turns = StepRunner(context)
         self._buffered_bytes = 0
         self._requests: list[StreamRequest] = []
         self._writes: list[StreamWrite] = []

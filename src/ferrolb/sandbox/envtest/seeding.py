@@ -12,7 +12,7 @@ import httpx2
 from ferrolb.model import array_at, object_at
 from ferrolb.model.crds import JsonObject, load_crds
 from ferrolb.platform import clock
-from ferrolb.platform.kube import USER_AGENT, Access, new_lane
+from ferrolb.platform.kube import USER_AGENT, Access, new_transport
 from ferrolb.platform.runtime import StartupError
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.platform.timeouts import timeout
@@ -157,7 +157,7 @@ async def starting(
     async with httpx2.AsyncClient(
         base_url=endpoint.url,
         headers={"authorization": f"Bearer {endpoint.token}", "user-agent": USER_AGENT},
-        transport=new_lane(access, idle_s=REQUEST_S),  # closes a cancelled handshake too
+        transport=new_transport(access, idle_s=REQUEST_S),  # closes a cancelled handshake too
         timeout=REQUEST_S,
         trust_env=False,
     ) as http:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.platform.pki import Endpoint, endpoint_at, write_kubeconfig, write_private
 from ferrolb.platform.runtime import StartupError, bind_socket
 from ferrolb.platform.telemetry import get_logger
+from ferrolb.sandbox.envtest.child_processes import ChildProcesses, gathered
 from ferrolb.sandbox.envtest.credentials import (
     PROXY,
     SCHEDULER,
@@ -19,7 +20,6 @@ from ferrolb.sandbox.envtest.credentials import (
     kubelet_user,
     prepare_credentials,
 )
-from ferrolb.sandbox.envtest.crew import Crew, gathered
 from ferrolb.sandbox.envtest.flags import (
     ADMISSION,
     EGRESS,
@@ -33,7 +33,7 @@ from ferrolb.sandbox.envtest.flags import (
     scheduler_argv,
 )
 from ferrolb.sandbox.envtest.seeding import starting
-from ferrolb.sandbox.envtest.workplace import open_workplace
+from ferrolb.sandbox.envtest.work_directory import open_work_directory
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -54,7 +54,7 @@ async def serve(options: EnvtestOptions, *, ready: Callable[[Endpoint], None]) -
             the data directory cannot be used.
     """
     with _plain_errors():
-        async with open_workplace(options.data_dir) as place:
+        async with open_work_directory(options.data_dir) as place:
             with _reserved(options) as (address, port):
                 names = [name for name in (options.host, *options.extra_names) if name]
                 credentials = prepare_credentials(
@@ -74,36 +74,38 @@ async def serve(options: EnvtestOptions, *, ready: Callable[[Endpoint], None]) -
                     write_private(place.folder / EGRESS, egress.encode("utf-8"))
                 if options.has_strict_admission:
                     write_private(place.folder / ADMISSION, admission_config().encode("utf-8"))
-                async with gathered(place, os.environ) as crew:
-                    await crew.start("etcd", etcd)
-                    await crew.start("kube-apiserver", api_server)
-                    await _run(options, crew, endpoint, credentials, ready)
+                async with gathered(place, os.environ) as children:
+                    await children.start("etcd", etcd)
+                    await children.start("kube-apiserver", api_server)
+                    await _run(options, children, endpoint, credentials, ready)
 
 
 async def _run(
     options: EnvtestOptions,
-    crew: Crew,
+    children: ChildProcesses,
     endpoint: Endpoint,
     credentials: Credentials,
     ready: Callable[[Endpoint], None],
 ) -> None:
     async with starting(endpoint) as steps:
-        await crew.while_working(steps.answers())
-        await _start_manager(options, crew, replace(endpoint, token=credentials.manager))
+        await children.while_working(steps.answers())
+        await _start_manager(options, children, replace(endpoint, token=credentials.manager))
         if options.nodes is None:
-            await crew.while_working(steps.seeded())
+            await children.while_working(steps.seeded())
         else:
-            await _start_scheduler(options, crew, endpoint, credentials)
-            await crew.while_working(steps.settled())
+            await _start_scheduler(options, children, endpoint, credentials)
+            await children.while_working(steps.settled())
             _write_node_kubeconfigs(options.nodes, endpoint, credentials)
     if options.data_dir is not None:
         write_private(options.data_dir / PORT_FILE, str(endpoint.port).encode("ascii"))
     write_kubeconfig(endpoint)
     ready(endpoint)
-    await crew.while_working(asyncio.Event().wait())
+    await children.while_working(asyncio.Event().wait())
 
 
-async def _start_manager(options: EnvtestOptions, crew: Crew, endpoint: Endpoint) -> None:
+async def _start_manager(
+    options: EnvtestOptions, children: ChildProcesses, endpoint: Endpoint
+) -> None:
     binary = options.binaries.kube_controller_manager
     if not options.controllers:
         return
@@ -113,20 +115,20 @@ async def _start_manager(options: EnvtestOptions, crew: Crew, endpoint: Endpoint
             "no endpoint slices, no garbage collection",
         )
         return
-    kubeconfig = crew.folder / MANAGER_KUBECONFIG
+    kubeconfig = children.folder / MANAGER_KUBECONFIG
     write_kubeconfig(replace(endpoint, kubeconfig=kubeconfig))
-    argv = controller_manager_argv(binary, crew.folder, options)
-    await crew.start("kube-controller-manager", argv)
+    argv = controller_manager_argv(binary, children.folder, options)
+    await children.start("kube-controller-manager", argv)
 
 
 async def _start_scheduler(
-    options: EnvtestOptions, crew: Crew, endpoint: Endpoint, credentials: Credentials
+    options: EnvtestOptions, children: ChildProcesses, endpoint: Endpoint, credentials: Credentials
 ) -> None:
     binary = options.binaries.kube_scheduler
     if binary is None:
         raise StartupError("there is no kube-scheduler: `make envtest-build` builds it")
-    _write(endpoint, credentials.others[SCHEDULER], crew.folder / SCHEDULER_KUBECONFIG)
-    await crew.start("kube-scheduler", scheduler_argv(binary, crew.folder))
+    _write(endpoint, credentials.others[SCHEDULER], children.folder / SCHEDULER_KUBECONFIG)
+    await children.start("kube-scheduler", scheduler_argv(binary, children.folder))
 
 
 def _write_node_kubeconfigs(

@@ -35,7 +35,7 @@ LOOK_S: Final = 0.5
 """Seconds between two checks whether a copy is due, or a set is full."""
 
 
-class Copier:
+class ConntrackCopier:
     """Paces the copies. It does nothing on a node whose rules need none."""
 
     def __init__(self, rules: UplinkRules, *, changed: Callable[[], None]) -> None:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import SessionFacts, password_flaw
 from ferrolb.platform.net import ForeignSocket, foreign_sockets
-from ferrolb.speaker.facts.onsets import Onsets
+from ferrolb.speaker.facts.first_seen import FirstSeen
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -40,7 +40,7 @@ class SessionObserver:
         self._bfd = bfd
         self._routers = routers
         self._now = now
-        self._onsets: Onsets[tuple[str, float], datetime] = Onsets()
+        self._onsets: FirstSeen[tuple[str, float], datetime] = FirstSeen()
         self._foreign: frozenset[ForeignSocket] = frozenset()
         self._scanned: dict[str, bool] = {}
         self._rests_until = self._due_at = float("-inf")

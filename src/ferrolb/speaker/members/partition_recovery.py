@@ -9,12 +9,12 @@ import asyncio
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.timeouts import timeout
-from ferrolb.speaker.life import Input
+from ferrolb.speaker.lifecycle import Input
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ferrolb.speaker.life import Life
+    from ferrolb.speaker.lifecycle import Lifecycle
 
 SETTLED_S: Final = 2.0
 """Seconds after a partition has healed until the `nodeAssigned` events are sent again.
@@ -29,7 +29,7 @@ class PartitionRecovery:
 
     def __init__(
         self,
-        life: Life,
+        life: Lifecycle,
         *,
         decided: asyncio.Event,
         reassert: Callable[[], None],

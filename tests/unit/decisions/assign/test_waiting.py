@@ -4,7 +4,7 @@ import pytest
 from tests.support.builders import make_key, make_pool, make_pools, make_service
 from tests.support.world import make_engine
 
-from ferrolb.decisions.assign.waiting import NOTHING, WaitingRoom, Waits
+from ferrolb.decisions.assign.waiting import NOTHING, WaitingServices, Waits
 from ferrolb.decisions.ipam import AddressChange
 from ferrolb.model import IPFamilyPolicy, PoolName
 
@@ -34,13 +34,13 @@ def change(*, is_free=True, sharing="", pool=POOL, only_for=None) -> AddressChan
     ],
 )
 def test_a_change_wakes_whom_it_may_help(waits, changed, is_woken):
-    room = WaitingRoom()
+    room = WaitingServices()
     room.put(KEY, waits)
     assert room.woken_by([changed]) == ({KEY} if is_woken else set())
 
 
 def test_who_leaves_the_room_is_not_woken():
-    room = WaitingRoom()
+    room = WaitingServices()
     waits = Waits(addresses=frozenset({IP}), pools=frozenset({POOL}))
     room.put(KEY, waits)
     room.put(KEY, waits)
@@ -51,7 +51,7 @@ def test_who_leaves_the_room_is_not_woken():
 
 
 def test_new_waits_replace_the_old():
-    room = WaitingRoom()
+    room = WaitingServices()
     room.put(KEY, Waits(pools=frozenset({POOL})))
     room.put(KEY, Waits(pools=frozenset({OTHER_POOL})))
     assert room.woken_by([change()]) == set()

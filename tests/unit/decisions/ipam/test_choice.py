@@ -5,7 +5,7 @@ from tests.support.builders import make_key, make_pool
 
 from ferrolb.decisions.ipam import Claim
 from ferrolb.decisions.ipam.choice import choose, pick, why_not
-from ferrolb.decisions.ipam.holdbacks import Holdbacks
+from ferrolb.decisions.ipam.namespace_holds import NamespaceHolds
 from ferrolb.decisions.ipam.pools import Candidates, PoolState
 from ferrolb.model import Family, IPFamilyPolicy, PoolVerdict, Reason
 
@@ -19,7 +19,7 @@ def claim(family, policy=SINGLE, primary=Family.IPV4) -> Claim:
 
 
 def state(name, *ranges) -> PoolState:
-    return PoolState(make_pool(name, *ranges), Holdbacks())
+    return PoolState(make_pool(name, *ranges), NamespaceHolds())
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from tests.support.cluster import advertisement, node, pool
 from tests.unit.diagnostics.explain.test_checks import run, served  # noqa: F401 - a fixture
 from tests.unit.diagnostics.explain.test_rules import APART, MODERN, annotated
 
-from ferrolb.diagnostics.explain.census import MAX_EXPLAINED
+from ferrolb.diagnostics.explain.service_counts import MAX_EXPLAINED
 from ferrolb.model import EXCLUDE_LABEL
 
 

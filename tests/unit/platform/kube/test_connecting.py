@@ -20,7 +20,7 @@ from ferrolb.platform.kube import (
     WatchOptions,
     load_access,
 )
-from ferrolb.platform.kube.api.connections import connect_http2, new_lane
+from ferrolb.platform.kube.api.connections import connect_http2, new_transport
 from ferrolb.platform.kube.login.client_tls import REREAD_S
 from ferrolb.platform.kube.login.credentials import TokenFileAuth
 from ferrolb.platform.timeouts import timeout
@@ -276,7 +276,9 @@ def over_http2(access):
 
 
 def over_http1(access):
-    return new_lane(access, idle_s=60.0).handle_async_request(httpx2.Request("GET", access.server))
+    return new_transport(access, idle_s=60.0).handle_async_request(
+        httpx2.Request("GET", access.server)
+    )
 
 
 @pytest.mark.parametrize("connect", [over_http2, over_http1])

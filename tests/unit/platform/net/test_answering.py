@@ -11,7 +11,7 @@ import pytest
 from typing_extensions import override
 
 from ferrolb.platform.net import AnsweringLoop
-from ferrolb.platform.net.answering import POLL_EVERY_S, STALL_S, Beat, answering_loop
+from ferrolb.platform.net.answering import POLL_EVERY_S, STALL_S, FreezeDetector, answering_loop
 
 DEADLINE_S = 5.0
 
@@ -96,7 +96,7 @@ def test_questions_are_answered_without_a_round_of_the_loop(echo):
 
 @pytest.mark.parametrize(("is_stalled", "expected"), [(False, [0, 1, 2]), (True, [0, 0, 0])])
 def test_questions_are_answered_between_the_tasks_of_one_turn(echo, is_stalled, expected):
-    beat = Beat()
+    beat = FreezeDetector()
 
     async def work():
         echo.client.send(b"who has")
@@ -207,7 +207,7 @@ def test_a_loop_that_stood_still_says_so_and_one_that_waits_does_not():
     stalls = []
 
     async def work():
-        beat = Beat()
+        beat = FreezeDetector()
         beat.on_stall = lambda: stalls.append(len(stalls))
         asyncio.get_running_loop().keep(beat)
         await asyncio.sleep(1.2 * STALL_S)
@@ -221,14 +221,14 @@ def test_a_loop_that_stood_still_says_so_and_one_that_waits_does_not():
 
 RESPONDER = """
 import asyncio, os, sys
-from ferrolb.platform.net.answering import AnsweringLoop, Beat
+from ferrolb.platform.net.answering import AnsweringLoop, FreezeDetector
 
 def answer():
     os.read(0, 64)
     os.write(1, b"stale\\n" if beat.is_stall else b"fresh\\n")
     return False
 
-beat, loop = Beat(), AnsweringLoop()
+beat, loop = FreezeDetector(), AnsweringLoop()
 loop.keep(beat)
 loop.answer(0, answer)
 loop.run_forever()

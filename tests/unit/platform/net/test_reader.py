@@ -7,7 +7,7 @@ from typing import cast
 import pytest
 
 from ferrolb.model import InterfaceRule, MacAddress, ServiceKey
-from ferrolb.platform.net.answering import STALL_S, Beat
+from ferrolb.platform.net.answering import STALL_S, FreezeDetector
 from ferrolb.platform.net.frames import MAX_FRAMES, MAX_SINGLES, STEADY_S, _Reader
 from ferrolb.platform.net.packet import PacketSocket, SendResult
 from ferrolb.protocols.arp_ndp import Announcer, ArpPacket, Interface, encode_arp
@@ -59,7 +59,7 @@ class ReaderOnSocket:
         self.observer = Counts()
         self.troubles: list[str] = []
         self.now = 0.0
-        self.beat = Beat()
+        self.beat = FreezeDetector()
         announcer = self.announcer = Announcer(refresh_s=0)
         used = Interface(
             index=7, name="eth0", mac=MAC, link_local=None, has_arp=True, has_ndp=False

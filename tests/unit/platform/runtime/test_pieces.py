@@ -4,7 +4,7 @@ import asyncio
 
 from tests.fakes.virtual_time import run_virtual
 
-from ferrolb.platform.runtime.pieces import PIECE, in_pieces
+from ferrolb.platform.runtime.chunks import PIECE, in_pieces
 
 
 def test_others_have_their_turn_between_two_pieces():

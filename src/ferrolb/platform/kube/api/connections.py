@@ -38,7 +38,7 @@ _KEEPALIVE: Final = (
 """TCP keep-alive options: the kernel notices a dead server within 30 s, also on an idle watch."""
 
 
-def new_lane(
+def new_transport(
     access: Access, *, idle_s: float, on_http2: _OnEvent | None = None
 ) -> httpx2.AsyncBaseTransport:
     """Return a transport with one connection, closed after `idle_s` without a request.
@@ -52,7 +52,7 @@ def new_lane(
         # as with client-go, a proxy spoken to by TLS is trusted as the server is
         is_https = access.proxy.startswith("https:")
         proxy = httpx2.Proxy(access.proxy, ssl_context=tls if is_https else None)
-    lane = _Lane(
+    transport = _Transport(
         verify=tls or False,
         proxy=proxy,
         trust_env=False,
@@ -62,8 +62,8 @@ def new_lane(
         ),
         socket_options=_KEEPALIVE,
     )
-    lane.told = on_http2
-    return lane
+    transport.told = on_http2
+    return transport
 
 
 async def connect_http2(access: Access, *, longest_s: float) -> AsyncNetworkStream | None:
@@ -82,19 +82,19 @@ async def connect_http2(access: Access, *, longest_s: float) -> AsyncNetworkStre
         if is_server and name.endswith(".start_tls.complete"):
             raise _ConnectedError(info["return_value"])
 
-    lane = new_lane(access, idle_s=0.0, on_http2=on_event)
+    transport = new_transport(access, idle_s=0.0, on_http2=on_event)
     limits = httpx2.Timeout(longest_s).as_dict()
     request = httpx2.Request("GET", access.server, extensions={"timeout": limits})
     set_server_name(request, access)
     try:
-        await lane.handle_async_request(request)
+        await transport.handle_async_request(request)
     except _ConnectedError as connected:
         stream = connected.stream
         if stream.get_extra_info("ssl_object").selected_alpn_protocol() == "h2":
             return stream
         await stream.aclose()
         return None
-    await lane.aclose()
+    await transport.aclose()
     return None
 
 
@@ -104,7 +104,7 @@ def set_server_name(request: httpx2.Request, access: Access) -> None:
         request.extensions["sni_hostname"] = access.tls_server_name
 
 
-class _Lane(httpx2.AsyncHTTPTransport):
+class _Transport(httpx2.AsyncHTTPTransport):
     """A transport with one connection, which it closes even if connecting was interrupted.
 
     The library leaves it open when a request is cancelled during the TLS handshake, and forgets it

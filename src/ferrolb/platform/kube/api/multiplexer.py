@@ -30,7 +30,7 @@ balancer, the next connection may reach such a server too.
 
 
 class Multiplexer(httpx2.AsyncBaseTransport):
-    """Sends requests over shared HTTP/2 connections, or else by the HTTP/1.1 transport `lanes`.
+    """Sends requests over shared HTTP/2 connections, or else by the HTTP/1.1 transport `pool`.
 
     `identity` returns the current TLS credentials. When they change, existing connections finish
     their requests and take no new ones.
@@ -38,20 +38,20 @@ class Multiplexer(httpx2.AsyncBaseTransport):
 
     def __init__(
         self,
-        lanes: httpx2.AsyncBaseTransport,
+        pool: httpx2.AsyncBaseTransport,
         connect: Callable[[], Awaitable[AsyncNetworkStream | None]],
         *,
         ping_s: float,
         identity: Callable[[], object] = lambda: None,
     ) -> None:
-        self._lanes = lanes
+        self._pool = pool
         self._connect = connect
         self._ping_s = ping_s
         self._identity = identity
         self._current = identity()
         self._connections: list[SharedConnection] = []
         self._connecting: asyncio.Task[None] | None = None
-        self._lanes_until = 0.0
+        self._http1_until = 0.0
         self._is_closed = False
         self._log: Logger = get_logger()
         self.connections_made = 0
@@ -65,7 +65,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
         for _ in range(_TRIES):
             connection = await self._acquire_shared_connection(len(request.content))
             if connection is None:
-                return await self._lanes.handle_async_request(request)
+                return await self._pool.handle_async_request(request)
             try:
                 return await connection.ask(request)
             except RefusedError:
@@ -81,7 +81,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
         """Close every connection, also those in use, even if the caller is cancelled meanwhile."""
         self._is_closed = True
         async with AsyncExitStack() as closing:
-            closing.push_async_callback(self._lanes.aclose)
+            closing.push_async_callback(self._pool.aclose)
             while self._connections:
                 closing.push_async_callback(self._connections.pop().aclose)
             if self._connecting is not None:
@@ -99,7 +99,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
             free = self._find_free_connection()
             if free is not None:
                 return free if free.has_room(body_bytes) else None
-            if clock.now() < self._lanes_until:
+            if clock.now() < self._http1_until:
                 return None
             if self._is_closed:
                 raise httpx2.ConnectError("the client has been closed")
@@ -115,7 +115,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
             if not connection.is_open:
                 self._connections.remove(connection)
             if not connection.is_understood:
-                self._take_lanes()
+                self._use_http1()
                 if not self._is_reported:
                     self._log.warning("server does not keep to HTTP/2, HTTP/1.1 is used")
                     self._is_reported = True
@@ -146,10 +146,10 @@ class Multiplexer(httpx2.AsyncBaseTransport):
             connection.retire()
             if not connection.is_understood:
                 return
-        self._take_lanes()
+        self._use_http1()
 
-    def _take_lanes(self) -> None:
-        self._lanes_until = clock.now() + ASK_AGAIN_S
+    def _use_http1(self) -> None:
+        self._http1_until = clock.now() + ASK_AGAIN_S
 
     def _on_connected(self, task: asyncio.Task[None]) -> None:
         self._connecting = None

@@ -71,7 +71,7 @@ class Run:
 
 
 @dataclass(frozen=True, slots=True)
-class Strip:
+class UsageBar:
     """The usage bar for one line of a pool's `spec.addresses`.
 
     Addresses that Services keep although no valid pool contains them ("frozen") get a bar too.
@@ -100,19 +100,19 @@ class Strip:
         ]
 
 
-def pool_strips(decisions: Decisions) -> dict[PoolName, list[Strip]]:
+def pool_strips(decisions: Decisions) -> dict[PoolName, list[UsageBar]]:
     """Return the usage bars of all pools, including invalid ones, in the order of their names."""
     pools, held = decisions.pools.pools, _assigned_runs(decisions)
     used = sorted((_reserved_runs(decisions) | held).values(), key=_position)
-    strips: dict[PoolName, list[Strip]] = {name: [] for name in pools.invalid}
+    strips: dict[PoolName, list[UsageBar]] = {name: [] for name in pools.invalid}
     for name, pool in pools.pools.items():
         excluded = _spans(pool.rules.excluded)
         strips[name] = [
-            Strip(entry.text, list(_runs(pool, entry, used, excluded))) for entry in pool.entries
+            UsageBar(entry.text, list(_runs(pool, entry, used, excluded))) for entry in pool.entries
         ]
     if pools.is_frozen:
         for name, runs in _frozen_runs(decisions, held).items():
-            strips.setdefault(name, []).append(Strip("in no valid pool", runs))
+            strips.setdefault(name, []).append(UsageBar("in no valid pool", runs))
     return dict(sorted(strips.items()))
 
 

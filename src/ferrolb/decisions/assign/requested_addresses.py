@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, Service, ServiceKey
 
 
-class Promises:
+class RequestedAddresses:
     """Reserves addresses for the Services that request them, unless they would be refused."""
 
     def __init__(self, allocator: Allocator) -> None:

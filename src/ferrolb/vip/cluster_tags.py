@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 _PREFIX: Final = "for="
 
 
-class ClusterWords:
+class ClusterTags:
     """The words by which a node's metadata names its virtual IPs."""
 
     def __init__(self, addresses: Iterable[IPAddress]) -> None:

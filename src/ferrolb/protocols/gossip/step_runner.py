@@ -17,7 +17,7 @@ PAUSE_S: Final = 0.001
 _TURN: Final = Timer(TimerKind.TURN)
 
 
-class Turns:
+class StepRunner:
     """Runs long gossip tasks, such as merging a member list, one step per timer tick.
 
     A task's first step runs at once. Its other steps wait until all older tasks have finished.

@@ -23,7 +23,7 @@ Each takes about 1 KB of memory.
 """
 
 
-class Cooling:
+class ReuseDelay:
     """Tracks recently freed addresses and their last holders; the allocator reuses them last."""
 
     def __init__(self, allocator: Allocator) -> None:

@@ -40,7 +40,7 @@ class Partition(NamedTuple):
     """The node on the smaller side; empty if that is unclear."""
 
 
-class Witnesses:
+class PeerObservations:
     """What each speaker has logged about the others."""
 
     def __init__(self, entries: Iterable[Entry]) -> None:

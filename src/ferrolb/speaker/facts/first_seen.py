@@ -11,7 +11,7 @@ K = TypeVar("K")
 T = TypeVar("T")
 
 
-class Onsets(Generic[K, T]):
+class FirstSeen(Generic[K, T]):
     """Given a series of sets of keys, remembers since when each key has been in all of them."""
 
     def __init__(self) -> None:

@@ -1,4 +1,4 @@
-"""Lanes: one connection each, the last used first, no more kept than allowed."""
+"""The pool: one connection a transport, the last used first, no more kept than allowed."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -7,7 +7,7 @@ import httpx2
 import pytest
 from typing_extensions import override
 
-from ferrolb.platform.kube.api.lanes import Lanes
+from ferrolb.platform.kube.api.connection_pool import ConnectionPool
 
 pytestmark = pytest.mark.anyio
 
@@ -42,10 +42,10 @@ class LanedClient:
 
     def __init__(self, *, max_idle: int = 8, idle_s: float = 60.0) -> None:
         self.made: list[Lane] = []
-        self.lanes = Lanes(self.new_lane, max_idle=max_idle, idle_s=idle_s)
+        self.lanes = ConnectionPool(self.new_transport, max_idle=max_idle, idle_s=idle_s)
         self.client = httpx2.AsyncClient(transport=self.lanes, base_url="http://test")
 
-    def new_lane(self) -> Lane:
+    def new_transport(self) -> Lane:
         self.made.append(Lane())
         return self.made[-1]
 

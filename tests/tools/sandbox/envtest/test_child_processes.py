@@ -10,8 +10,8 @@ import pytest
 from tests.tools.sandbox.envtest.programs import write_program
 
 from ferrolb.platform.runtime import StartupError
-from ferrolb.sandbox.envtest.crew import LAST_LINES, STOP_S, gathered, last_lines
-from ferrolb.sandbox.envtest.workplace import open_workplace
+from ferrolb.sandbox.envtest.child_processes import LAST_LINES, STOP_S, gathered, last_lines
+from ferrolb.sandbox.envtest.work_directory import open_work_directory
 
 
 @pytest.fixture(autouse=True)
@@ -36,7 +36,7 @@ def program(tmp_path):
 @contextlib.asynccontextmanager
 async def crew_of(**environment):
     async with (
-        open_workplace(None) as place,
+        open_work_directory(None) as place,
         gathered(place, {**os.environ, **environment}) as crew,
     ):
         yield crew
@@ -138,7 +138,7 @@ def test_program_that_cannot_be_run_is_a_child_that_ended(tmp_path):
 
 def test_a_killed_janitor_is_a_failure_too(program):
     async def scenario():
-        async with open_workplace(None) as place, gathered(place, os.environ) as crew:
+        async with open_work_directory(None) as place, gathered(place, os.environ) as crew:
             await crew.start("one", program("exec sleep 1000"))
             place.janitor.send_signal(signal.SIGKILL)
             with pytest.raises(StartupError, match="cleans up behind this one was killed"):

@@ -100,7 +100,7 @@ SPLITS: Final[Mapping[tuple[Split, Input], Split]] = {
 """The next partition state, by state and input. A pair that is not listed keeps the state."""
 
 
-class Life:
+class Lifecycle:
     """A speaker's current lifecycle phase and partition state; only `on` changes them."""
 
     def __init__(self, phase: Phase = Phase.STARTING, split: Split = Split.NONE) -> None:

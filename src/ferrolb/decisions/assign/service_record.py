@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Known:
+class ServiceRecord:
     """A Service's requested pool, warnings and unmet needs, as of its last reconciliation."""
 
     wanted_pool: PoolName | None = None
@@ -49,7 +49,7 @@ class Known:
         return () if is_edited else self.standing_events
 
 
-NOTHING_KNOWN: Final = Known()
+NOTHING_KNOWN: Final = ServiceRecord()
 
 AS_MARKED: Final = frozenset({Reason.FROZEN, Reason.KEPT_FOR_NOW})
 """The assignment results with which a Service's `ip-allocated-from-pool` annotation is left as is.
@@ -58,7 +58,7 @@ The Service keeps its addresses for the time being, although that pool may be in
 """
 
 
-def known_after(service: Service, decision: Decision) -> Known:
+def known_after(service: Service, decision: Decision) -> ServiceRecord:
     """Return what to remember about a Service from this decision until its next reconciliation."""
     verdict = decision.verdict
     lack = decision.verdict.shortfall
@@ -66,7 +66,7 @@ def known_after(service: Service, decision: Decision) -> Known:
         return NOTHING_KNOWN
     is_complete = verdict.is_assigned and lack is None and verdict.reason not in AS_MARKED
     is_complete &= verdict.reason is not Reason.BAD_REQUEST
-    return Known(
+    return ServiceRecord(
         wanted_pool=decision.wanted_pool,
         depends_on_config=not is_complete or bool(service.external_ips),
         standing_events=decision.standing_events,

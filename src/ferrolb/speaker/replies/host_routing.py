@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.net import ReplyRules
 
 
-class Surroundings:
+class HostRouting:
     """Reads the kernel before and after each write of the rules; that write reports errors."""
 
     def __init__(self, rules: ReplyRules) -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ferrolb.speaker.life import Input, Life, Phase, Split
+from ferrolb.speaker.lifecycle import Input, Lifecycle, Phase, Split
 
 PHASES = """
                   STARTING   REPLACED    RESUMING    ANNOUNCING  LEAVING
@@ -37,14 +37,14 @@ def cells(table):
 
 @pytest.mark.parametrize(("before", "what", "after"), cells(PHASES))
 def test_phase_after_each_input(before, what, after):
-    life = Life(phase=Phase[before])
+    life = Lifecycle(phase=Phase[before])
     life.on(Input[what])
     assert life.phase is Phase[after]
 
 
 @pytest.mark.parametrize(("before", "what", "after"), cells(SPLITS))
 def test_split_after_each_input(before, what, after):
-    life = Life(split=Split[before])
+    life = Lifecycle(split=Split[before])
     life.on(Input[what])
     assert life.split is Split[after]
 
@@ -55,7 +55,7 @@ def test_the_tables_above_are_complete():
 
 
 def lived(*inputs):
-    life = Life()
+    life = Lifecycle()
     for what in inputs:
         life.on(what)
     return life

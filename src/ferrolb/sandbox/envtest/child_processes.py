@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Coroutine, Mapping, Sequence
     from pathlib import Path
 
-    from ferrolb.sandbox.envtest.workplace import Workplace
+    from ferrolb.sandbox.envtest.work_directory import WorkDirectory
 
 STOP_S: Final = 1.0
 """Seconds from SIGTERM until a program is killed: requests under way are given as long by the dev
@@ -34,10 +34,10 @@ is none that the janitor neither knows nor waits for, since it holds the other e
 _T = TypeVar("_T")
 
 
-class Crew:
+class ChildProcesses:
     """The children that work in one place. If one of them ends by itself, that is a failure."""
 
-    def __init__(self, place: Workplace, environment: Mapping[str, str]) -> None:
+    def __init__(self, place: WorkDirectory, environment: Mapping[str, str]) -> None:
         self._place = place
         # etcd takes each of its options from the environment as well
         self._environment = {
@@ -107,13 +107,15 @@ class Crew:
 
 
 @contextlib.asynccontextmanager
-async def gathered(place: Workplace, environment: Mapping[str, str]) -> AsyncIterator[Crew]:
+async def gathered(
+    place: WorkDirectory, environment: Mapping[str, str]
+) -> AsyncIterator[ChildProcesses]:
     """Give a crew without members; end all of them behind."""
-    crew = Crew(place, environment)
+    children = ChildProcesses(place, environment)
     try:
-        yield crew
+        yield children
     finally:
-        await crew.end()
+        await children.end()
 
 
 async def _end(member: asyncio.subprocess.Process) -> None:

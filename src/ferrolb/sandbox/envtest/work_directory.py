@@ -30,7 +30,7 @@ JANITOR_S: Final = 0.3
 
 
 @dataclass(frozen=True, slots=True)
-class Workplace:
+class WorkDirectory:
     """A folder, and the process that tidies up if we cannot."""
 
     folder: Path
@@ -40,9 +40,9 @@ class Workplace:
 
 
 @contextlib.asynccontextmanager
-async def open_workplace(
+async def open_work_directory(
     data_dir: Path | None, *, wait_s: float = LOCK_S
-) -> AsyncIterator[Workplace]:
+) -> AsyncIterator[WorkDirectory]:
     """Make a folder, and hold the data directory, if any, for as long.
 
     Raises:
@@ -51,7 +51,7 @@ async def open_workplace(
     async with _locked(data_dir, wait_s) as locks, _watched_over(locks) as (process, register):
         folder = await _folder_of(process)
         try:
-            yield Workplace(folder, register, process)
+            yield WorkDirectory(folder, register, process)
         finally:
             shutil.rmtree(folder, ignore_errors=True)
 

@@ -17,7 +17,7 @@ LATE_RESERVATION: Final = timedelta(minutes=1)
 before pools; after a longer time, clients may know the address."""
 
 
-class Newcomers:
+class NewServices:
     """Tells new Services with an automatically chosen address from all others."""
 
     def __init__(self) -> None:

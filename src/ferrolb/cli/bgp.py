@@ -20,13 +20,13 @@ _OUTPUT: Final = click.Choice(["table", "json", "yaml"])
     "bgp",
     epilog="""\b
 Examples:
-  ferrolb bgp                                      the sessions of this node
-  ferrolb bgp routes -o json                       what its routers know
+  ferrolb bgp                                      show the sessions of this node
+  ferrolb bgp routes -o json                       show the routes sent to its routers
   kubectl exec -n metallb-system POD -- ferrolb bgp
 """,
 )
 @click.argument("what", type=click.Choice(["peers", "routes"]), default="peers")
-@click.option("-o", "--output", type=_OUTPUT, default="table", help="table, json or yaml.")
+@click.option("-o", "--output", type=_OUTPUT, default="table", help="The output format.")
 def command(what: str, output: str) -> None:
     """Show the BGP and BFD sessions of the speaker on this node, or the routes it has announced.
 

@@ -18,13 +18,15 @@ _EXIT_INTERRUPTED: Final = 130
     "demo",
     epilog="""\b
 Examples:
-  ferrolb demo               walk through the chapter, in under a minute
-  ferrolb demo --keep        leave the cluster up and say how to use it
-  ferrolb demo --mode bgp    by BGP: routers, ECMP, and a node that is drained
-  ferrolb demo --api real    on kube-apiserver and etcd, with kube-proxy on the nodes
+  ferrolb demo               run the demo, which takes under a minute
+  ferrolb demo --keep        leave the cluster running, and print how to use it
+  ferrolb demo --mode bgp    use BGP, with routers, ECMP and a drained node
+  ferrolb demo --api real    use kube-apiserver and etcd, and kube-proxy on the nodes
 """,
 )
-@click.option("--keep", is_flag=True, help="Stay up at the end, until Ctrl-C.")
+@click.option(
+    "--keep", is_flag=True, help="Keep the cluster running after the demo, until you press Ctrl-C."
+)
 @click.option(
     "--mode",
     type=click.Choice(["layer2", "bgp"]),

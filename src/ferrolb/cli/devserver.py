@@ -29,9 +29,9 @@ class _Flags:
     context_settings={"max_content_width": 100},
     epilog="""\b
 Examples:
-  ferrolb devserver --write-kubeconfig kc            any free port; kc appears once it answers
+  ferrolb devserver --write-kubeconfig kc            use a free port, and write kc when ready
   KUBECONFIG=kc kubectl get namespaces               use it with kubectl
-  ferrolb devserver --listen 127.0.0.1:6443 --data state    keep the objects over restarts
+  ferrolb devserver --listen 127.0.0.1:6443 --data state    keep the objects across restarts
 """,
 )
 @click.option(
@@ -39,19 +39,24 @@ Examples:
     type=LISTEN,
     default="127.0.0.1:0",
     show_default=True,
-    help="HOST:PORT, or [IPv6]:PORT; port 0 takes any free one.",
+    help="The address to listen on, as HOST:PORT or [IPv6]:PORT. Port 0 selects a free port.",
 )
 @click.option(
     "--write-kubeconfig",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Written atomically once the server answers.",
+    help="Write a kubeconfig to this file, atomically, once the server answers.",
 )
 @click.option(
     "--data",
     type=click.Path(file_okay=False, path_type=Path),
     help="Save objects and credentials in this directory, so they survive restarts.",
 )
-@click.option("--name", "names", multiple=True, help="Further name or address for the certificate.")
+@click.option(
+    "--name",
+    "names",
+    multiple=True,
+    help="An additional name or address for the server's certificate.",
+)
 @click.option("--rbac", is_flag=True, help="Enforce RBAC.")
 @click.option("--faults", is_flag=True, help="Allow fault injection through /ferrolb/faults.")
 @click.option(
@@ -59,7 +64,12 @@ Examples:
     type=click.Path(exists=True, file_okay=False, path_type=Path),
     help="Directory whose files POD.log and POD.previous.log are served as the Pods' logs.",
 )
-@click.option("--log-level", default="warn", show_default=True, help="all, debug, ... none.")
+@click.option(
+    "--log-level",
+    default="warn",
+    show_default=True,
+    help="The log level: all, debug, info, warn, error or none.",
+)
 @click.pass_context
 def command(ctx: click.Context, /, **_params: object) -> None:
     """Run a Kubernetes API server for development and tests; never use it in production.

@@ -30,7 +30,7 @@ class _Flags:
     context_settings={"max_content_width": 100},
     epilog="""\b
 Examples:
-  ferrolb envtest --write-kubeconfig kc              any free port; kc appears once it answers
+  ferrolb envtest --write-kubeconfig kc              use a free port, and write kc when ready
   KUBECONFIG=kc kubectl get namespaces               use it with kubectl
 """,
 )
@@ -39,23 +39,31 @@ Examples:
     type=LISTEN,
     default="127.0.0.1:0",
     show_default=True,
-    help="HOST:PORT, or [IPv6]:PORT; port 0 takes any free one.",
+    help="The address to listen on, as HOST:PORT or [IPv6]:PORT. Port 0 selects a free port.",
 )
 @click.option(
     "--write-kubeconfig",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Written atomically once the server answers.",
+    help="Write a kubeconfig to this file, atomically, once the server answers.",
 )
 @click.option(
     "--data",
     type=click.Path(file_okay=False, path_type=Path),
     help="Save objects and credentials in this directory, so they survive restarts.",
 )
-@click.option("--name", "names", multiple=True, help="Further name or address for the certificate.")
+@click.option(
+    "--name",
+    "names",
+    multiple=True,
+    help="An additional name or address for the server's certificate.",
+)
 @click.option(
     "--controllers",
     metavar="LIST",
-    help="Controllers to run, separated by commas; empty: none. Default: some that need no nodes.",
+    help=(
+        "The controllers to run, separated by commas. An empty list runs none. Default: a set of "
+        "controllers that need no nodes."
+    ),
 )
 @click.option("--node", "nodes", multiple=True, hidden=True, help="Name of a real node.")
 @click.option(
@@ -71,7 +79,12 @@ Examples:
     hidden=True,
     help="Enable OpenShift's plugins of Kubernetes, and enforce Pod Security `restricted`.",
 )
-@click.option("--log-level", default="warn", show_default=True, help="all, debug, ... none.")
+@click.option(
+    "--log-level",
+    default="warn",
+    show_default=True,
+    help="The log level: all, debug, info, warn, error or none.",
+)
 @click.pass_context
 def command(ctx: click.Context, /, **_params: object) -> None:
     """Run a real Kubernetes API server without nodes, for development and tests.

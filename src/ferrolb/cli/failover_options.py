@@ -7,7 +7,7 @@ from typing import Final
 import click
 
 FAILOVER_TIME_HELP: Final = (
-    "How long a node may be silent before its layer-2 addresses move, from 0.3s to 30s."
+    "How long a node may be unresponsive before its layer-2 addresses move, from 0.3s to 30s."
 )
 
 

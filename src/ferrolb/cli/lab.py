@@ -36,10 +36,13 @@ _NAME: Final = "default"
 _POLL_S: Final = 0.2
 
 _name_option = click.option(
-    "--name", default=_NAME, show_default=True, help="Which lab; several run side by side."
+    "--name",
+    default=_NAME,
+    show_default=True,
+    help="The name of the lab. Several labs can run at the same time.",
 )
 _output_option = click.option(
-    "-o", "--output", type=OUTPUT, default="text", help="text, json or yaml."
+    "-o", "--output", type=OUTPUT, default="text", help="The output format."
 )
 
 _EXIT_INTERRUPTED: Final = 130
@@ -51,8 +54,8 @@ _EXIT_SIGNAL_BASE: Final = 128
     context_settings={"max_content_width": 100},
     epilog="""\b
 Examples:
-  ferrolb lab up                         three nodes, until Ctrl-C
-  ferrolb lab up --nodes 5 --detach      five, in the background
+  ferrolb lab up                         run three nodes until Ctrl-C
+  ferrolb lab up --nodes 5 --detach      run five nodes in the background
   ferrolb lab exec client -- curl -s http://192.168.100.5
   ferrolb lab fault port-down n1         cut n1's cable
   ferrolb lab fault port-down n1 --clear
@@ -97,18 +100,24 @@ class _UpFlags:
 @command.command(
     epilog="""\b
 Examples:
-  ferrolb lab up                                 in the foreground, Ctrl-C ends it
-  ferrolb lab up --detach -o json                in the background, prints what is up
-  ferrolb lab up --api real --kube-proxy real    with kube-apiserver, etcd and kube-proxy
-  ferrolb lab up --kubelet real                  a whole Kubernetes cluster, without FerroLB
-  ferrolb lab up --kubeconfig ~/.kube/config     with another API server
+  ferrolb lab up                                 run in the foreground until Ctrl-C
+  ferrolb lab up --detach -o json                run in the background, and print its status
+  ferrolb lab up --api real --kube-proxy real    use kube-apiserver, etcd and kube-proxy
+  ferrolb lab up --kubelet real                  run a whole Kubernetes cluster, without FerroLB
+  ferrolb lab up --kubeconfig ~/.kube/config     use another API server
 """
 )
-@click.option("--nodes", type=int, default=3, show_default=True, help="How many: n1, n2, ...")
+@click.option(
+    "--nodes",
+    type=int,
+    default=3,
+    show_default=True,
+    help="The number of nodes. They are named n1, n2, and so on.",
+)
 @click.option(
     "--kubeconfig",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="API server to use; else one of the lab's own.",
+    help="Use the API server of this kubeconfig. Default: the lab starts its own.",
 )
 @api_option
 @click.option(
@@ -116,46 +125,57 @@ Examples:
     type=click.Choice(["own", "real", "none"]),
     default="own",
     show_default=True,
-    help="What serves Services on the nodes: the lab itself, kube-proxy, or nothing.",
+    help="The service proxy on the nodes: the lab's own, kube-proxy, or none.",
 )
 @click.option(
     "--kubelet",
     type=click.Choice(["own", "real"]),
     default="own",
     show_default=True,
-    help="What runs the pods: the lab itself, or containerd and a kubelet on each node (as root; "
-    "API server and kube-proxy are real then too).",
+    help=(
+        "What runs the Pods: the lab itself, or containerd and a kubelet on each node. real needs "
+        "root, and also uses the real API server and kube-proxy."
+    ),
 )
 @click.option(
     "--image",
     "images",
     multiple=True,
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="Archive of an image that every real node gets; repeatable.",
+    help="An image archive to load on every real node. Can be repeated.",
 )
-@click.option("--detach", is_flag=True, help="Return once it is up and leave it running.")
+@click.option(
+    "--detach",
+    is_flag=True,
+    help="Return once the lab is up, and leave it running in the background.",
+)
 @_name_option
 @click.option(
     "--service-cidr",
     "service_networks",
     multiple=True,
     metavar="NETWORK",
-    help="CIDR that client and router treat as on-link; repeatable.",
+    help="A CIDR that the client and the router treat as on-link. Can be repeated.",
 )
 @click.option(
-    "--log-level", default="info", show_default=True, help="Log level of controller and speakers."
+    "--log-level",
+    default="info",
+    show_default=True,
+    help="The log level of the controller and the speakers.",
 )
-@click.option("--no-controller", is_flag=True, help="Start no controller.")
-@click.option("--no-speakers", is_flag=True, help="Start no speakers.")
+@click.option("--no-controller", is_flag=True, help="Do not start the controller.")
+@click.option("--no-speakers", is_flag=True, help="Do not start the speakers.")
 @click.option(
     "--overlay",
     is_flag=True,
-    help="Connect the Pods by VXLAN, as Flannel does; only nodes reach them.",
+    help="Connect the Pods with VXLAN, as Flannel does. Only nodes can then reach the Pods.",
 )
 @keep_connections_option
-@click.option("--cordon-is-maintenance", is_flag=True, help="Addresses leave a cordoned node.")
+@click.option("--cordon-is-maintenance", is_flag=True, help="Move addresses off a cordoned node.")
 @click.option(
-    "--net-admin", is_flag=True, help="Speakers get NET_ADMIN, to route replies and answer ping."
+    "--net-admin",
+    is_flag=True,
+    help="Give the speakers NET_ADMIN, so that they can route replies and answer ping.",
 )
 @click.option(
     "--failover-time",
@@ -270,7 +290,7 @@ Examples:
 @_name_option
 @_output_option
 def status(name: str, output: str) -> None:
-    """Show what runs, on which addresses, and what is broken on purpose."""
+    """Show the lab's programs, their addresses, and the injected faults."""
     from ferrolb.sandbox.lab import Lab, to_json
 
     with _errors_reported():
@@ -319,9 +339,9 @@ def exec_(name: str, output: str, host: str, words: tuple[str, ...]) -> None:
     epilog="""\b
 Examples:
   ferrolb lab fault --list
-  ferrolb lab fault kill n1                          the speaker of n1; `start` brings it back
-  ferrolb lab fault black-hole n2                    drop every frame, the link stays up
-  ferrolb lab fault loss:20 n2                       one frame in five
+  ferrolb lab fault kill n1                          kill n1's speaker; `start` restarts it
+  ferrolb lab fault black-hole n2                    drop every frame while the link stays up
+  ferrolb lab fault loss:20 n2                       drop one frame in five
   ferrolb lab fault duplicate-address:192.168.100.5 rogue
   ferrolb lab fault black-hole n2 --clear
 """
@@ -335,7 +355,7 @@ Examples:
 def fault(
     kind: str | None, target: str | None, *, name: str, output: str, clear: bool, is_list: bool
 ) -> None:
-    """Break something on purpose, or repair it.
+    """Inject a fault into the lab, or undo one.
 
     `kill`, `stop`, `freeze` and `restart` act on NODE's speaker. To target another process, replace
     NODE with `controller`, `kube-proxy-n1` or `devserver`. If the lab runs a real API server, use

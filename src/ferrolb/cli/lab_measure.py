@@ -31,14 +31,14 @@ class _Flags:
     epilog="""\b
 Measurements:
   arp, ndp, arp-load  reply times
-  l2-failover, drain  how long nobody answers
-  steadiness          how often an address moves that should not
+  l2-failover, drain  how long no node answers
+  steadiness          how often an address moves needlessly
   return              how long two nodes answer
   rest                CPU time and packets of a speaker
 
 \b
 Examples:
-  ferrolb lab measure arp -o json                      10,000 questions, beside the kernel's answers
+  ferrolb lab measure arp -o json                      time 10,000 replies, and the kernel's too
   ferrolb lab measure l2-failover --nodes 5 --samples 20
   ferrolb lab measure l2-failover --fault port-down --failover-profile metallb
   ferrolb lab measure steadiness --fault bursts --samples 1800 --busy
@@ -46,12 +46,17 @@ Examples:
 )
 @click.argument("what", type=click.Choice(_MEASURED), metavar="WHAT")
 @click.option(
-    "--nodes", type=click.IntRange(1, 50), help="Default 1 for reply times, 3 for failovers."
+    "--nodes",
+    type=click.IntRange(1, 50),
+    help="The number of nodes. Default: 1 for reply times, 3 for failovers.",
 )
 @click.option(
     "--samples",
     type=click.IntRange(1, 100_000),
-    help="Questions (default 10,000), faults (10), or seconds of rest or lasting trouble (60).",
+    help=(
+        "The number of ARP or NDP requests (default 10,000), of faults (default 10), or of "
+        "seconds to measure at rest or under a lasting fault (default 60)."
+    ),
 )
 @click.option(
     "--fault",
@@ -61,19 +66,21 @@ Examples:
             *("loss", "bursts", "freeze", "api-stop", "restart"),
         ]
     ),
-    help="What strikes: for l2-failover kill (the default), port-down, or crash, which is both; "
-    "for drain stop (the default), maintenance, or a rollout of all speakers; "
-    "for steadiness loss (the default), bursts, freeze or api-stop; for return freeze (the "
-    "default), port-down, or restart, which strikes a node that announces nothing.",
+    help=(
+        "The fault to inject. For l2-failover: kill (the default), port-down, or crash, which is "
+        "both. For drain: stop (the default), maintenance, or a rollout of all speakers. For "
+        "steadiness: loss (the default), bursts, freeze or api-stop. For return: freeze (the "
+        "default), port-down, or restart, which restarts a speaker that announces nothing."
+    ),
 )
 @click.option(
     "--failover-profile",
     "profile",
     type=click.Choice(["fast", "metallb"]),
-    help="Passed to the speakers.",
+    help="The failover profile of the speakers.",
 )
-@click.option("--busy", "is_busy", is_flag=True, help="Keep all CPUs busy meanwhile.")
-@click.option("-o", "--output", type=OUTPUT, default="text", help="text, json or yaml.")
+@click.option("--busy", "is_busy", is_flag=True, help="Keep all CPUs busy during the measurement.")
+@click.option("-o", "--output", type=OUTPUT, default="text", help="The output format.")
 @click.pass_context
 def command(ctx: click.Context, /, **_params: object) -> None:
     """Run a measurement in a temporary lab.

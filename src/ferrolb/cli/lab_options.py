@@ -18,7 +18,7 @@ _API: Final = click.option(
     type=click.Choice(["dev", "real"]),
     default="dev",
     show_default=True,
-    help="The development API server, or kube-apiserver and etcd.",
+    help="The API server to run: the development server, or kube-apiserver and etcd.",
 )
 
 
@@ -29,7 +29,7 @@ def api_option(command: Callable[..., Any]) -> Callable[..., Any]:
 
 def keep_connections_option(command: Callable[..., Any]) -> Callable[..., Any]:
     """Add `--keep-connections`, by which the lab's connections survive an address's move."""
-    text = "Speakers keep TCP connections open when addresses move."
+    text = "Let the speakers keep TCP connections open when addresses move."
     return click.option("--keep-connections", is_flag=True, help=text)(command)
 
 

@@ -48,18 +48,23 @@ _OPTIONS: Final = (
         metavar="PORT",
         default=HTTPS_METRICS_PORT,
         show_default=True,
-        help="Metrics port, 0 = off. A Pod serves HTTPS, except under manifests of MetalLB up to "
-        "0.15 and OpenShift up to 4.22.",
+        help=(
+            "The port to serve metrics on; 0 turns them off. In a Pod, metrics use HTTPS, except "
+            "with the manifests of MetalLB up to 0.15 and OpenShift up to 4.22."
+        ),
     ),
     click.option(
         "--metrics-host",
         default=None,
-        help="Address to serve metrics on.  [default: 127.0.0.1, in a Pod all]",
+        help="The address to serve metrics on.  [default: 127.0.0.1, or all addresses in a Pod]",
     ),
     click.option(
         "--metrics-cert-dir",
         type=click.Path(file_okay=False, path_type=Path),
-        help="Folder with tls.crt and tls.key for HTTPS.  [default: self-signed]",
+        help=(
+            "The directory with tls.crt and tls.key for HTTPS.  [default: a self-signed "
+            "certificate]"
+        ),
     ),
 )
 

@@ -30,8 +30,11 @@ def observe_options(function: Callable[..., None]) -> Callable[..., None]:
     return click.option(
         "--observe",
         is_flag=True,
-        help="Only compare decisions with the MetalLB in --namespace, using its Pods' flags. "
-        "--port serves /summary, /metrics and the probes by plain HTTP.",
+        help=(
+            "Only compare FerroLB's decisions with those of the MetalLB in --namespace, using the "
+            "flags of MetalLB's Pods. --port then serves /summary, /metrics and the probes over "
+            "plain HTTP."
+        ),
     )(function)
 
 

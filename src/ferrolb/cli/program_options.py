@@ -21,17 +21,21 @@ _OPTIONS: Final = (
     click.option(
         "--kubeconfig",
         type=click.Path(dir_okay=False, path_type=Path),
-        help="Defaults to $KUBECONFIG, then to the Pod's service account.",
+        help="The kubeconfig file to use. Default: $KUBECONFIG, then the Pod's service account.",
     ),
     click.option(
-        "--namespace", default="", help="Where the custom resources are.  [$METALLB_NAMESPACE]"
+        "--namespace",
+        default="",
+        help="The namespace of the custom resources.  [$METALLB_NAMESPACE]",
     ),
     click.option(
         "--health-probe-port",
         type=click.IntRange(0, 65535),
         metavar="PORT",
         default=None,
-        help=f"Port of /healthz and /readyz, 0 = off.  [default: {PROBE_PORT}]",
+        help=(
+            f"The port to serve /healthz and /readyz on; 0 turns them off.  [default: {PROBE_PORT}]"
+        ),
     ),
     click.option(
         "--log-level",
@@ -42,7 +46,10 @@ _OPTIONS: Final = (
     click.option(
         "--lb-class",
         default="",
-        help="Handle only Services of this loadBalancerClass, or of several: a,b,none.",
+        help=(
+            "Handle only Services of this loadBalancerClass. Separate several classes with "
+            "commas; none stands for Services without a class, as in a,b,none."
+        ),
     ),
     click.option(
         "--ignore-exclude-lb",

@@ -31,31 +31,31 @@ _OPTIONS: Final = (
         type=click.IntRange(1, 65535),
         default=9443,
         show_default=True,
-        help="Opened once the webhooks are registered.",
+        help="The port of the webhooks. It is opened once the webhooks are registered.",
     ),
     click.option(
         "--webhook-secret",
         default="metallb-webhook-cert",
         show_default=True,
-        help="Secret that keeps the webhooks' certificate.",
+        help="The Secret that stores the certificate of the webhooks.",
     ),
     click.option(
         "--cert-service-name",
         default="metallb-webhook-service",
         show_default=True,
-        help="Service of the webhooks. Only webhooks that call it get the caBundle.",
+        help="The Service of the webhooks. Only webhooks that call this Service get the caBundle.",
     ),
     click.option(
         "--disable-cert-rotation",
         is_flag=True,
-        help="Another tool renews the certificate and sets the caBundle.",
+        help="Do not manage the certificate. Another tool must renew it and set the caBundle.",
     ),
     click.option(
         "--cert-dir",
         type=click.Path(file_okay=False, path_type=Path),
         default="/tmp/k8s-webhook-server/serving-certs",  # noqa: S108 - where MetalLB mounts it
         show_default=True,
-        help="Folder with the certificate, with --disable-cert-rotation.",
+        help="The directory with the certificate, if --disable-cert-rotation is set.",
     ),
 )
 

@@ -4,6 +4,7 @@ Usage: generate_conformance.py [--check]
 
 The rules are in tests/rules.toml. A test names its own: `@pytest.mark.rule("REQ-10", "S-11")`.
 Every rule has a test or says what it waits for, and no file cites a rule that is not defined.
+No file in src/ cites a rule: its reader should find the fact in place.
 """
 
 import ast
@@ -17,6 +18,7 @@ from typing import Final, NamedTuple
 _ROOT: Final = Path(__file__).resolve().parent.parent
 _RULES: Final = _ROOT / "tests" / "rules.toml"
 _CITED: Final = re.compile(r"\b(?:REQ|[BCDRSW])-\d+\b")
+_ID: Final = re.compile(r"\b[A-Z]+-\d+\b")
 _CITING: Final = (".md", ".py", ".sh")
 """Files of these kinds are searched for rules that they cite."""
 
@@ -90,6 +92,14 @@ def _problems(rules: dict[str, Rule], tests: dict[str, list[str]]) -> Iterator[s
         for name in sorted({*_CITED.findall(file.read_text(encoding="utf-8"))} - rules.keys()):
             where = file.relative_to(_ROOT).as_posix()
             yield f"{where} cites {name}, which tests/rules.toml does not define"
+    yield from _cited_in_source(rules)
+
+
+def _cited_in_source(rules: dict[str, Rule]) -> Iterator[str]:
+    for file in sorted((_ROOT / "src").rglob("*.py")):
+        where = file.relative_to(_ROOT).as_posix()
+        for name in sorted({*_ID.findall(file.read_text(encoding="utf-8"))} & rules.keys()):
+            yield f"{where} cites {name}; state the fact in words instead"
 
 
 def _citing_files() -> Iterator[Path]:

@@ -1,4 +1,4 @@
-"""A click command that takes MetalLB's flags as Go programs take them (C-29)."""
+"""A click command that takes MetalLB's flags as Go programs take them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """The command-line flags for serving metrics.
 
 Under a manifest of MetalLB 0.15 or older, metrics are served by plain HTTP, as that manifest
-expects. Otherwise a Pod serves them by HTTPS (C-26).
+expects. Otherwise a Pod serves them by HTTPS.
 """
 
 from __future__ import annotations

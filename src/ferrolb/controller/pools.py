@@ -94,7 +94,7 @@ class PoolReport:
 class PoolReconciler:
     """Parses pools, Communities and Namespaces, and passes the pools to the address allocator.
 
-    An invalid object keeps its last valid version, and the others apply (C-17). Errors are reported
+    An invalid object keeps its last valid version, and the others apply. Errors are reported
     and not retried: the next change of any object loads the configuration again.
     """
 

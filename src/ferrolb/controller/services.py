@@ -171,7 +171,7 @@ class ServiceReconciler:
     def _record_events(
         self, obj: ServiceObject, outcome: Outcome, unconfirmed: Outcome | None
     ) -> None:
-        """Send a Service's new Kubernetes events, and repeat those that stay true (C-10)."""
+        """Send a Service's new Kubernetes events, and repeat those that stay true."""
         subject = subject_of(obj)
         for note in _missed_events(obj, outcome, unconfirmed):
             self._recorder.record(subject, note)

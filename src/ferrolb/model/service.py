@@ -113,7 +113,7 @@ class Service:
     """The Service's `creationTimestamp`.
 
     If a starting controller finds two Services with an address that they may not share, the older
-    keeps it (C-19 in tests/rules.toml).
+    keeps it.
     """
     resource_version: str = ""
     is_load_balancer: bool = True

@@ -1,7 +1,7 @@
 """Runs the controllers' leader election on a Lease or a Secret, and reports the result.
 
 The first choice is a Lease, the second a Secret. If RBAC forbids both, the controller assumes that
-it is the only one (C-2). It switches to a better choice once RBAC allows that, but never back: a
+it is the only one. It switches to a better choice once RBAC allows that, but never back: a
 brief denial would turn every standby into a leader.
 
 A denial at start-up may be brief too, because role bindings can arrive after the Pods. So the

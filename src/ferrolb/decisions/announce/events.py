@@ -18,7 +18,7 @@ IPVS_INTERFACE: Final = "kube-ipvs0"
 
 
 def node_assigned(node: NodeName) -> EventNote:
-    """Return the event that names the announcing node; tools rely on the double quotes (C-3)."""
+    """Return the event that names the announcing node; tools rely on the double quotes."""
     return EventNote(EventType.NORMAL, "nodeAssigned", f"announcing from node {quote(node)}")
 
 

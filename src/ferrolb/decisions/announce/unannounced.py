@@ -12,7 +12,7 @@ DELAY_S: Final = 10.0
 """Seconds that a Service may go unannounced before it gets a Warning event.
 
 That is enough to apply pools, Services and advertisements one after the other, or to replace a
-Service's only Pod (C-25 in tests/rules.toml).
+Service's only Pod.
 """
 
 TOLD_AT_ONCE: Final = 50

@@ -135,7 +135,7 @@ def no_family_of_cluster_ips(ips: Sequence[RequestedAddress]) -> EventNote:
 def address_frozen(
     key: ServiceKey, ips: Sequence[IPAddress], invalid: Iterable[PoolName]
 ) -> EventNote:
-    """Return the warning that an address is kept although no valid pool contains it (C-17)."""
+    """Return the warning that an address is kept although no valid pool contains it."""
     names = ", ".join(sorted(invalid))
     return _warning_event(
         "AddressFrozen",
@@ -202,7 +202,7 @@ def pool_not_found(pool: PoolName, existing: Collection[PoolName], *, annotation
 def address_not_in_pool(ips: Sequence[IPAddress], pools: PoolSet, namespace: str) -> EventNote:
     """Return the warning that no pool contains the requested addresses.
 
-    It supplements MetalLB's "is not allowed in config", which must stay unchanged (REQ-7).
+    It supplements MetalLB's "is not allowed in config", which must stay unchanged.
     """
     text = (
         f"no address pool in the namespace {quote(namespace)} contains {quote_some(ips)}: "
@@ -281,7 +281,7 @@ def family_error(ips: Sequence[RequestedAddress]) -> str:
 def search_error(refused: Refused, namespace: str = "") -> str:
     """Return the message that says why a Service got no address.
 
-    If no pool was suitable, it gives each pool's reason (C-18). If the pools' `namespace` is given,
+    If no pool was suitable, it gives each pool's reason. If the pools' `namespace` is given,
     it also includes causes and advice.
     """
     if refused.reason != Reason.NO_SUITABLE_POOL:

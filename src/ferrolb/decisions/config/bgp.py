@@ -47,8 +47,7 @@ class BgpConfig:
     defaults: tuple[BgpAdvertisement, ...] = ()
     """The advertisements that select every pool.
 
-    They also apply to addresses that Services keep from a deleted pool (C-17 in
-    tests/rules.toml).
+    They also apply to addresses that Services keep from a deleted pool.
     """
     other_peers: tuple[BgpPeer, ...] = ()
     """Valid BGPPeers that select only other nodes."""

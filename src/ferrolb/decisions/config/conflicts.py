@@ -1,4 +1,4 @@
-"""Decides which version of each configuration object applies where objects conflict (C-17).
+"""Decides which version of each configuration object applies where objects conflict.
 
 An object applies as it is written now, as it was last accepted, or not at all. Versions that were
 accepted together do not conflict, so falling back to them is always possible. The outcome depends

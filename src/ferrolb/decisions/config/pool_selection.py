@@ -47,7 +47,7 @@ class PoolSelection:
     ) -> dict[PoolName, tuple[_Advertisement, ...]]:
         """Return the advertisements of each pool that exists or is named, in their order.
 
-        A frozen address belongs to a pool of which only the name is known (C-17).
+        A frozen address belongs to a pool of which only the name is known.
         """
         everywhere: list[int] = []
         places: dict[PoolName, list[int]] = {name: [] for name in self.index.names}

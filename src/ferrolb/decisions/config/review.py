@@ -257,7 +257,7 @@ class _Reviewer:
 def _reach_of_invalid(advertisement: BgpAdvertisement, raw: Json, issues: list[Issue]) -> BgpReach:
     if _was_never_valid(raw, issues):
         return BgpReach(advertisement, obstacle=f"it is invalid: {issues[0].text}")
-    # speakers may use an earlier version, which may select anything (C-17)
+    # speakers may use an earlier version, which may select anything
     return BgpReach(
         replace(advertisement, pools=frozenset(), pool_selectors=(), service_selectors=())
     )

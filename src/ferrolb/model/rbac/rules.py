@@ -566,7 +566,7 @@ _INSTEAD: Final = {
 }
 """Maps rights that are only needed when patching a status is forbidden to that `patch` right.
 
-If such a fallback is denied too, users are told to grant `patch` (C-1).
+If such a fallback is denied too, users are told to grant `patch`.
 """
 
 

@@ -19,7 +19,7 @@ _NOT_IN_NAME: Final = re.compile(r"[^a-z0-9.-]")
 def event_digest(uid: str, note: EventNote) -> bytes:
     """Return a hash of an Event's type, reason and message, and of its object's `uid`.
 
-    It identifies the Event across restarts of the program (C-20 in tests/rules.toml).
+    It identifies the Event across restarts of the program.
     """
     digest = hashlib.blake2b(digest_size=_HASH_BYTES)
     for text in (uid, note.type.value, note.reason, note.message):

@@ -1,4 +1,4 @@
-"""Which namespace a program works in: `metallb-system` unless something names another (C-34)."""
+"""Which namespace a program works in: `metallb-system` unless something names another."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Warns about Services whose address no node announces (C-25); the caller gives the reason.
+"""Warns about Services whose address no node announces; the caller gives the reason.
 
 The warning must neither delay the handling of addresses nor crowd out other Events. So the check
 runs after changes have settled, a few Services at a time, and while no Service waits to be

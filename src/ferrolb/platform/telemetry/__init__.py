@@ -1,6 +1,6 @@
 """Logging and metrics that every program shares.
 
-Log lines carry MetalLB's keys (`ts`, `level`, `caller`, `msg`, `event`, C-30); metrics live in a
+Log lines carry MetalLB's keys (`ts`, `level`, `caller`, `msg`, `event`); metrics live in a
 registry that the program owns. Nothing here decides anything or talks to the API.
 """
 

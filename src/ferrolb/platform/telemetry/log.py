@@ -1,4 +1,4 @@
-"""Structured logs: one JSON object a line on standard output, with MetalLB's keys (C-30)."""
+"""Structured logs: one JSON object a line on standard output, with MetalLB's keys."""
 
 from __future__ import annotations
 

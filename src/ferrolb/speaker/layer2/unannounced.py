@@ -1,7 +1,7 @@
 """Warns about a Service that no node announces although the configuration allows it.
 
-See C-25 in tests/rules.toml. The controller reports causes in the configuration, but it may not
-read EndpointSlices. Every speaker sees the other causes, such as missing endpoints, so only one
+The controller reports causes in the configuration, but it may not read EndpointSlices.
+Every speaker sees the other causes, such as missing endpoints, so only one
 reports them: the first FerroLB speaker in the gossip, by name. In a partition each side has such a
 reporter, and their reports merge into one event.
 

@@ -2,7 +2,7 @@
 
 Each reconciler applies its status conditions under its own field manager; `result` and
 `errorSummary` follow from all conditions. An unchanged status is not written again, even after a
-restart, so `lastTransitionTime` remains the time of the last change (C-10 in tests/rules.toml).
+restart, so `lastTransitionTime` remains the time of the last change.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""How a node reaches the API server: bytes relayed from the node's loopback to the host's (C-37).
+"""How a node reaches the API server: bytes relayed from the node's loopback to the host's.
 
 There is no cable into the host: a socket listens in the node's namespace, and this process, which
 is in the host's, connects to the server for it.

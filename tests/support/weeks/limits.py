@@ -272,7 +272,7 @@ def a_client_keeps_asking(breach, world):
     return breach.nodes <= unreachable or is_return
 
 
-@LIMITS.stated("failover.md", "While any speaker is older than 0.11, its rules hold for all.")
+@LIMITS.stated("upgrade.md", "an address can move once when the rules change")
 def one_move_in_an_upgrade(breach, world):
     """The new rules may elect another node."""
     is_lost = breach.connection is not None and not world.settings.is_production

@@ -26,6 +26,8 @@ class Server(MemoryApi):
         super().__init__()
         self.events = []
         """Each occurrence, as "Kind name type reason: message"."""
+        self.stores_events = False
+        """Whether Events can also be read as objects, as the commands read them."""
         self.undefined = set()
         """The plurals whose CRD is missing."""
         self._event_lines = {}
@@ -45,6 +47,8 @@ class Server(MemoryApi):
             line = "{kind} {name} ".format(**about) + "{type} {reason}: {message}".format(**body)
             self._event_lines[name] = line
             self.events.append(line)
+            if self.stores_events:
+                self.put("events", body)
         elif any(name == known for _, known in self.objects[plural]):
             raise AlreadyExistsError(path, code=409)
         return await super().create(path, body)
@@ -52,6 +56,8 @@ class Server(MemoryApi):
     async def patch(self, path, body, *, content_type=None, params=None):
         if "/events/" in path:
             self.events.append(self._event_lines[path.rpartition("/")[2]])
+            if self.stores_events:
+                self.put("events", merge(self._find(path)[1], body))
         elif content_type is PatchType.JSON:
             body = _with_additions(decode(await self.get(path)), decode(body))
         elif content_type is PatchType.APPLY and "/configurationstates/" in path:

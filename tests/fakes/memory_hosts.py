@@ -60,11 +60,14 @@ class Host:
         self.awaits_arp = False
         """Its kernel holds back what it sends, until another node asks for its MAC address."""
         self.drops_gossip = False
+        self.gossip_delay_s = DELAY_S
+        """How long the gossip of the others takes to reach it."""
         self.forwards = True
         self.passes_probes = True
         self.unserved = set()
         """The Service addresses for which its proxy reaches no Pod."""
         self.has_pod_routes = True
+        self.has_proxy = True
         self.has_healthy_proxy = True
         self.has_net_admin = True
         self.rp_filter = 0
@@ -133,6 +136,8 @@ class Network:
         self.strangers_on = defaultdict(dict, eth0=self.strangers)
         """The same for each segment."""
         self.closed_pods = set()
+        self.pod_delay_s = lambda _ip, _port: 0.0
+        """How long a Pod takes to accept a connection that begins now."""
         self.frames = []
         """When each was sent, the host's name, and the frame."""
 

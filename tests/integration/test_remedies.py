@@ -5,9 +5,10 @@
 
 import pytest
 from tests.fakes.devserver import run_devserver
+from tests.fakes.memory_platform import replace_platform
+from tests.programs.scenario import running_scenario
 from tests.support.lab_faults import SAMPLE
 from tests.support.memory_trial import MemoryTenant, MemoryTrial, Mirror
-from tests.support.scenario import running_scenario
 
 pytestmark = pytest.mark.rule("ASK-1")
 
@@ -17,9 +18,10 @@ def mirror(tmp_path_factory):
     with (
         run_devserver(tmp_path_factory.mktemp("devserver")) as server,
         pytest.MonkeyPatch.context() as monkeypatch,
-        running_scenario(monkeypatch) as scenario,
     ):
-        yield Mirror(server, scenario)
+        replace_platform(monkeypatch)
+        with running_scenario() as scenario:
+            yield Mirror(server, scenario)
 
 
 @pytest.fixture(scope="module")

@@ -4,7 +4,8 @@ from datetime import UTC, datetime
 
 from tests.programs.objects import WEB, joined, locate, spec
 
-from ferrolb.diagnostics.collect import ApiSource, Explainer, Survey, ask_status
+from ferrolb.diagnostics.collect import ApiSource, Explainer, Survey, ask_status, read_change
+from ferrolb.diagnostics.plan import answer_plan
 from ferrolb.diagnostics.report import render_text
 from ferrolb.model import ServiceKey
 
@@ -34,6 +35,12 @@ async def explain_node(cluster, name):
 
 async def status(cluster, **options):
     return await ask_status(survey(cluster), **options)
+
+
+async def plan(cluster, intent, **options):
+    asked = survey(cluster)
+    change = await read_change(asked, intent)
+    return answer_plan(asked.snapshot(), change, **options)
 
 
 def text_of(answer):

@@ -11,7 +11,7 @@ from tests.fakes.memory_api import merge
 from tests.fakes.memory_clients import Server
 from tests.fakes.memory_hosts import GATEWAY, HOST, Network
 from tests.fakes.memory_router import LINK_LOCAL, RoutedLoop, Router
-from tests.programs import objects, sights
+from tests.programs import manifests, objects, sights
 
 from ferrolb.controller import ControllerOptions, run_controller
 from ferrolb.speaker import GossipOptions, SpeakerOptions, run_speaker
@@ -40,12 +40,17 @@ _COMMON = {"namespace": objects.OWN, "port": 0, "health_probe_port": 0}
 _NO_FILE = Path("/nonexistent")
 
 
+def run_programs(main):
+    """Run a coroutine in virtual time. The test needs the fixture `memory_hosts`."""
+    with asyncio.Runner(loop_factory=RoutedLoop) as runner:
+        return runner.run(main)
+
+
 def in_virtual_time(test):
     @pytest.mark.usefixtures("memory_hosts")
     @wraps(test)
     def run(**arguments):
-        with asyncio.Runner(loop_factory=RoutedLoop) as runner:
-            runner.run(test(**arguments))
+        run_programs(test(**arguments))
 
     return run
 
@@ -85,6 +90,35 @@ class Cluster:
                 obj = merge(self.get(key) or objects.empty_object(key), fields)
                 self.server.put(objects.locate(key)[0], obj)
 
+    def apply(self, *applied):
+        """Write whole manifests, as `kubectl apply` does."""
+        for manifest in applied:
+            manifests.apply(self.server, manifest)
+
+    def add_router(self, address, *, asn):
+        router = self.network.routers[ip_address(address)] = Router(asn)
+        return router
+
+    def deploy(self, *names):
+        """Start speakers in new Pods, on hosts that are switched on again if need be."""
+        for name in names:
+            pod = objects.speaker_pod(name)[f"Pod {name}"]
+            container = {"image": "ferrolb", "args": self._arguments(name)}
+            pod = merge(pod, {"spec": {"containers": [container]}})
+            self.server.put("pods", merge(objects.empty_object(f"Pod {name}"), pod))
+            self[name].is_killed = False
+            self.plug(name)
+        self.start(*names)
+
+    def _arguments(self, name):
+        """Return the flags that the commands look for in a speaker's Pod."""
+        flags = self._speaker_flags(name)
+        gossip = [f"--ml-bindaddr={objects.node_ip(name)}"] if flags.get("gossip", True) else []
+        return [*gossip, f"--lb-class={flags.get('lb_class', '')}"]
+
+    def _speaker_flags(self, name):
+        return self._described.get("Flags speaker", {}) | self._described.get(f"Flags {name}", {})
+
     def start(self, *names):
         for name in names:
             self.tasks[name] = self._group.create_task(self._run(name))
@@ -100,8 +134,7 @@ class Cluster:
             labels="component=speaker",
             **{"tuning_file": _NO_FILE, **self._described.get("Flags gossip", {})},
         )
-        flags = {"exclude_file": _NO_FILE, **self._described.get("Flags speaker", {})}
-        flags |= self._described.get(f"Flags {name}", {})
+        flags = {"exclude_file": _NO_FILE, **self._speaker_flags(name)}
         flags["gossip"] = gossip if flags.get("gossip", True) else None
         await run_speaker(SpeakerOptions(**_COMMON, node_name=name, pod_name=name, **flags))
 
@@ -114,10 +147,21 @@ class Cluster:
     def kill(self, name):
         """Send SIGKILL to a speaker: only its kernel says goodbye. Return as `stop` does."""
         host = self[name]
-        for opened in filter(None, (host.streams, host.gossip, self.router.sessions.get(name))):
+        sessions = (router.sessions.get(name) for router in self.network.routers.values())
+        for opened in filter(None, (host.streams, host.gossip, *sessions)):
             opened.close()
-        host.api.cut()
-        host.is_killed = True
+        self.freeze(name)
+        return self.stop(name)
+
+    def freeze(self, name):
+        """Let a speaker fall silent for good. Its sockets stay open, and its kernel answers."""
+        self[name].api.cut()
+        self[name].is_killed = True
+
+    def power_off(self, name):
+        """Let a node fall silent, and end its speaker. Return as `stop` does."""
+        self.unplug(name)
+        self.freeze(name)
         return self.stop(name)
 
     def unplug(self, name):
@@ -135,11 +179,11 @@ class Cluster:
 
 
 @asynccontextmanager
-async def prepared(*patches):
-    """Yield the usual cluster with these changes. No program runs yet."""
+async def described(description):
+    """Yield a cluster that has nothing but this. No program runs yet."""
     async with asyncio.TaskGroup() as group:
         cluster = Cluster(group)
-        cluster.change(objects.usual_with(*patches))
+        cluster.change(description)
         try:
             yield cluster
         except AssertionError as error:  # the group would wrap it
@@ -150,6 +194,16 @@ async def prepared(*patches):
             task.cancel()
     if failure:
         raise failure
+
+
+def prepared(*patches):
+    """Return as `described` does the usual cluster with these changes."""
+    return described(objects.usual_with(*patches))
+
+
+def bare(nodes, *patches):
+    """Return as `described` does a cluster with these nodes, for `apply` and `deploy`."""
+    return described(objects.joined({"Pod c1": {}}, *map(objects.machine, nodes), *patches))
 
 
 @asynccontextmanager

@@ -1,22 +1,9 @@
-import gc
-
 import pytest
 import structlog
-from tests.fakes.memory_platform import replace_platform
+from tests.programs.fixtures import memory_hosts  # noqa: F401 - a fixture
 from tests.programs.sights import Sight
 
 pytest.register_assert_rewrite("tests.programs.convergence")
-
-
-@pytest.fixture
-def memory_hosts(monkeypatch, only_errors_logged, caplog):
-    """Give the programs hosts in memory, and fail if one has survived an exception."""
-    replace_platform(monkeypatch)
-    gc.disable()  # one collection afterwards is cheaper than many in between
-    yield
-    gc.enable()
-    assert [line for line in only_errors_logged if "exc_info" in line] == []
-    assert [record for record in caplog.get_records("call") if record.exc_info] == []
 
 
 class Log:

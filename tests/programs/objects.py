@@ -78,16 +78,33 @@ def node_addresses(name, *ips):
     return status(f"Node {name}", addresses=[{"type": "InternalIP", "address": ip} for ip in ips])
 
 
-def node(name):
-    ip = f"10.0.9.{name[1:]}"
+def node_ip(name):
+    return f"10.0.9.{name[1:]}"
+
+
+def machine(name):
+    """Return a node without the Pod of a speaker."""
     return joined(
-        node_addresses(name, ip),
+        node_addresses(name, node_ip(name)),
         condition(name, "Ready", "True"),
-        link(name, "eth0", f"{ip}/16"),
+        link(name, "eth0", f"{node_ip(name)}/16"),
+    )
+
+
+def dual_stack(name):
+    return link(name, "eth0", f"{node_ip(name)}/16", f"fd00:99::9:{name[1:]}/64")
+
+
+def speaker_pod(name):
+    return joined(
         labelled(f"Pod {name}", "component", "speaker"),
         spec(f"Pod {name}", nodeName=name),
-        status(f"Pod {name}", phase="Running", podIP=ip),
+        status(f"Pod {name}", phase="Running", podIP=node_ip(name)),
     )
+
+
+def node(name):
+    return machine(name) | speaker_pod(name)
 
 
 def pod_ip(node):
@@ -184,12 +201,15 @@ _CLUSTER_SCOPED = (
 )
 
 
+def plural_of(kind):
+    return "communities" if kind == "Community" else f"{kind.lower()}s"
+
+
 def locate(key):
     """Return an object's plural, and its namespace and name."""
     kind, path = key.split()
     namespace, _, name = path.rpartition("/")
-    plural = "communities" if kind == "Community" else f"{kind.lower()}s"
-    return plural, ("" if kind in _CLUSTER_SCOPED else namespace or OWN, name)
+    return plural_of(kind), ("" if kind in _CLUSTER_SCOPED else namespace or OWN, name)
 
 
 def empty_object(key):

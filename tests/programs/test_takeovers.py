@@ -2,11 +2,9 @@
 
 import asyncio
 import tomllib
-from collections import defaultdict
 from pathlib import Path
 
 import pytest
-from tests.fakes.memory_hosts import ARP, read_arp
 from tests.fakes.memory_sockets import GroupMemberships
 from tests.programs.cluster import REPORT_S, in_virtual_time, running
 from tests.programs.objects import (
@@ -24,6 +22,7 @@ from tests.programs.objects import (
     service,
     spec,
 )
+from tests.programs.places import announcers
 from tests.support.work import SLOW_PASS_S, counting, slow_down_passes
 
 from ferrolb.platform import clock
@@ -46,17 +45,6 @@ MANY = joined(
     ),
 )
 ALSO_ROUTED = BGP | {LAYER2: {"spec": {}}}
-
-
-def announcers(cluster, *, since=0.0):
-    """Return for each address when each node has first announced it."""
-    found = defaultdict(dict)
-    for at, name, frame in cluster.network.frames:
-        if at >= since and frame[12:14] == ARP:
-            *_, source, target = read_arp(frame)
-            if source == target:
-                found[source].setdefault(name, at - since)
-    return found
 
 
 @pytest.mark.parametrize(

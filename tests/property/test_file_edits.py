@@ -5,23 +5,37 @@ The whole controller and speakers run in memory, on a virtual clock.
 
 import asyncio
 from collections import Counter
-from datetime import UTC, datetime
 from ipaddress import ip_address
 from itertools import dropwhile
 
 import pytest
-import structlog
-from tests.fakes.memory_network import replace_sockets
-from tests.fakes.virtual_time import run_virtual
-from tests.support.cluster import node, service
-from tests.support.file_edits import APPLY_S, BGP, LAYER2, SERVICES, Editor, Pruning, key_of
-from tests.support.memory_cluster import OWN, MemoryCluster
+from tests.programs import asking
+from tests.programs.cluster import bare, run_programs
+from tests.programs.objects import (
+    NO_GOSSIP,
+    OWN,
+    SLOW_FAILOVER,
+    dual_stack,
+    machine,
+)
+from tests.programs.places import answering, observe, routed
+from tests.support.cluster import service
+from tests.support.file_edits import (
+    APPLY_S,
+    BGP,
+    LAYER2,
+    ROUTERS,
+    SERVICES,
+    Editor,
+    Pruning,
+    key_of,
+)
 from tests.support.repetitions import amount
 from tests.support.webhook_caller import configuration
 
 from ferrolb.decisions.admission import RULES, Review, decide
-from ferrolb.diagnostics.collect import ApiSource, Intent, Survey, ask_status, read_change
-from ferrolb.diagnostics.plan import Target, answer_plan
+from ferrolb.diagnostics.collect import ApiSource, Intent, Survey, ask_status
+from ferrolb.diagnostics.plan import Target
 
 EDITS = 10
 """Made to each file, one after the other."""
@@ -33,33 +47,35 @@ ORDER = "the exact order in which Services get free addresses"
 class Site:
     """A cluster, the author of its file, and what was announced since the last edit began."""
 
-    def __init__(self, group, seed):
+    def __init__(self, cluster, seed):
         self.editor = Editor(seed, has_webhooks=seed % 3 == 2)
         self.nodes = ["n1", "n2"] if seed % 4 == 1 else ["n1"]
-        self.cluster = MemoryCluster(group, has_gossip=len(self.nodes) > 1)
-        self.objects = self.cluster.api.objects
+        self.cluster = cluster
+        self.objects = cluster.server.objects
         self.samples = []
         self.counts = Counter()
 
     async def install(self):
+        self.cluster.change(SLOW_FAILOVER if len(self.nodes) > 1 else NO_GOSSIP)
+        self.cluster.change(*map(machine, self.nodes))
+        self.cluster.change(*map(dual_stack, self.nodes))
+        for address in ROUTERS.values():
+            self.cluster.add_router(address, asn=64512)
         kubernetes = service("kubernetes", type="ClusterIP", ipFamilyPolicy="PreferDualStack")
         file = self.editor.file.objects().values()
-        for obj in (kubernetes, *map(node, self.nodes), *map(endpoints, SERVICES), *file):
+        for obj in (kubernetes, *map(endpoints, SERVICES), *file):
             self.cluster.apply(obj)
         if self.editor.has_webhooks:
             self.cluster.apply(configuration(*RULES))
         await self.start()
 
     async def start(self):
-        self.cluster.start_controller()
-        for name in self.nodes:
-            self.cluster.start_speaker(name)
+        self.cluster.start("c1")
+        self.cluster.deploy(*self.nodes)
         await asyncio.sleep(SETTLE_S)
 
     async def stop(self):
-        for task in self.cluster.tasks.values():
-            task.cancel()
-        await asyncio.wait(self.cluster.tasks.values())
+        await asyncio.wait([self.cluster.stop(name) for name in [*self.cluster.tasks]])
 
     def addresses(self):
         found = {}
@@ -70,8 +86,8 @@ class Site:
 
     def announced(self, addresses):
         ips = [ip for own in addresses.values() for ip in own]
-        answered = {(ip, LAYER2) for ip in ips if any(self.cluster.answering(ip))}
-        return answered | {(ip, BGP) for ip in self.cluster.network.routed()}
+        answered = {(ip, LAYER2) for ip in ips if answering(self.cluster, ip)}
+        return answered | {(ip, BGP) for ip in routed(self.cluster)}
 
     async def watch(self, seconds):
         await asyncio.sleep(seconds)
@@ -92,13 +108,13 @@ class Site:
     async def write(self, steps):
         """Apply objects and delete keys, and compare with the plan; return the refused objects."""
         plan = await self.plan(steps)
-        before = self.cluster.observe()
+        before = observe(self.cluster)
         expected = before | {one["service"]: one["then"] for one in plan.details["changes"]}
         pause_s = self.editor.choice([0.05, APPLY_S]) / len(steps)
         refused = {}
         for step in steps:
             if isinstance(step, tuple):
-                self.cluster.api.remove(plural(step[0]), step[1:])
+                self.cluster.server.remove(plural(step[0]), step[1:])
             elif self.is_admitted(step):
                 self.cluster.apply(step)
                 refused.pop(key_of(step), None)
@@ -107,7 +123,7 @@ class Site:
             await self.watch(pause_s)
         for _ in range(2 * SETTLE_S):
             await self.watch(0.5)
-        observed = self.cluster.observe()
+        observed = observe(self.cluster)
         if observed != expected and ORDER in plan.unknown:
             self.counts["another order"] += 1
         elif observed != expected and deletes_a_pool_late(steps):
@@ -118,14 +134,11 @@ class Site:
         return list(refused.values())
 
     async def plan(self, steps):
-        self.cluster.api.server_time = datetime.now(UTC)
-        survey = Survey(ApiSource(self.cluster.api))
         intent = Intent(
             applied=[step for step in steps if isinstance(step, dict)],
             deleted=[Target(*step) for step in steps if isinstance(step, tuple)],
         )
-        change = await read_change(survey, intent)
-        return answer_plan(survey.snapshot(), change)
+        return await asking.plan(self.cluster, intent)
 
     async def carry_out(self, edit):
         self.samples.clear()
@@ -169,7 +182,7 @@ class Site:
         states = self.objects["configurationstates"].values()
         if any(state["status"].get("result") == "Invalid" for state in states):
             self.counts["invalid"] += 1
-            answer = await ask_status(Survey(ApiSource(self.cluster.api)))
+            answer = await ask_status(Survey(ApiSource(self.cluster.server)))
             said = str([one["text"].partition("delete")[2] for one in answer.details["findings"]])
             assert any(f'"{name}"' in said for *_, name in edit.pruned), "status names no leftover"
 
@@ -203,8 +216,8 @@ def endpoints(name):
 
 
 async def edit_repeatedly(seed):
-    async with asyncio.TaskGroup() as group:
-        site = Site(group, seed)
+    async with bare(()) as cluster:
+        site = Site(cluster, seed)
         await site.install()
         for number in range(EDITS):
             edit = site.editor.edit(site.addresses())
@@ -213,22 +226,12 @@ async def edit_repeatedly(seed):
             except AssertionError as error:
                 error.add_note(f"edit {number}: {edit}; it began with {site.samples[0][0]}")
                 raise
-        await site.stop()
     return site.counts
 
 
-@pytest.fixture
-def _quiet():
-    before = structlog.get_config()
-    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger("critical"))
-    yield
-    structlog.configure(**before)
-
-
-@pytest.mark.usefixtures("_quiet")
+@pytest.mark.usefixtures("memory_hosts")
 @pytest.mark.parametrize("seed", range(FILES))
-def test_an_edit_of_the_file_interrupts_no_address_that_stays(seed, monkeypatch, record_property):
-    replace_sockets(monkeypatch)
-    counts = run_virtual(edit_repeatedly(seed))
+def test_an_edit_of_the_file_interrupts_no_address_that_stays(seed, record_property):
+    counts = run_programs(edit_repeatedly(seed))
     record_property("counts", dict(counts))
     assert counts["steady"]

@@ -6,13 +6,18 @@ from random import Random
 
 import pytest
 from tests.fakes.memory_api import merge
-from tests.fakes.memory_segment import replace_sockets_with_segment
-from tests.fakes.virtual_time import run_virtual
+from tests.programs.cluster import bare, in_virtual_time
+from tests.programs.manifests import served
+from tests.programs.objects import (
+    OWN,
+    annotated,
+    flags,
+)
+from tests.programs.places import observe, routed
+from tests.programs.scenario import DEAD_S
 from tests.support.cluster import advertisement, pool
-from tests.support.fast_cluster import DEAD_S, crash, fast_cluster, served
-from tests.support.memory_cluster import OWN
 
-from ferrolb.model import MAINTENANCE_ANNOTATION
+from ferrolb.speaker.program import _Speaker
 
 ANNOTATIONS = (
     {},
@@ -63,9 +68,9 @@ def state_of(speaker):
     return state
 
 
-async def assert_full_pass_changes_nothing(cluster):
-    for name in sorted(cluster.speakers.keys() & cluster.tasks.keys()):
-        speaker = cluster.speakers[name]
+async def assert_full_pass_changes_nothing(cluster, speakers):
+    for name in sorted(speakers.keys() & cluster.tasks.keys()):
+        speaker = speakers[name]
         await speaker._shared.decided.wait()
         before = state_of(speaker)
         speaker._wake()
@@ -73,7 +78,7 @@ async def assert_full_pass_changes_nothing(cluster):
         assert state_of(speaker) == before, name
 
 
-async def lose_speakers(seed):
+async def lose_speakers(seed, speakers):
     random = Random(seed)
     nodes = [f"n{number}" for number in random.sample(range(1, 50), random.randint(4, 5))]
     turn, kind = divmod(seed, len(ANNOTATIONS))
@@ -84,26 +89,28 @@ async def lose_speakers(seed):
         *(BGP if has_bgp else ()),
         *services(random, nodes),
     )
-    async with fast_cluster(nodes, objects, restart_grace_s=random.choice([0, 3, 60])) as cluster:
+    async with bare(nodes, flags("gossip", restart_grace_s=random.choice([0, 3, 60]))) as cluster:
+        cluster.add_router("10.0.8.1", asn=64501)
+        cluster.apply(*objects)
+        cluster.start("c1")
+        await asyncio.sleep(3)
         early = nodes[: random.randint(1, 2)]
         for wave in (early, nodes[len(early) :]):  # so that some addresses await their failback
-            for name in wave:
-                cluster.start_speaker(name)
+            cluster.deploy(*wave)
             await asyncio.sleep(2)
-        assert all(each["layer2"] for each in cluster.observe().values())
-        assert bool(cluster.network.routed()) == has_bgp
+        assert all(each["layer2"] for each in observe(cluster).values())
+        assert bool(routed(cluster)) == has_bgp
         if random.random() < 0.2:
-            maintenance = {"metadata": {"annotations": {MAINTENANCE_ANNOTATION: "true"}}}
-            await cluster.api.patch(f"/api/v1/nodes/{random.choice(nodes)}", maintenance)
+            cluster.change(annotated(f"Node {random.choice(nodes)}", "maintenance"))
         await asyncio.sleep(1)
         for name in (nodes[-1], random.choice(nodes[:-1])):
             if random.random() < 0.5:
-                crash(cluster, name)
+                cluster.kill(name)
             else:
-                cluster.tasks.pop(name).cancel()
+                cluster.stop(name)
             for wait_s in (0.013, DEAD_S):
                 await asyncio.sleep(wait_s)
-                await assert_full_pass_changes_nothing(cluster)
+                await assert_full_pass_changes_nothing(cluster, speakers)
 
 
 QUICK = (0, 2, 3, 4, 5, 6, 9, 49)
@@ -114,6 +121,13 @@ QUICK = (0, 2, 3, 4, 5, 6, 9, 49)
     "seed",
     [seed if seed in QUICK else pytest.param(seed, marks=pytest.mark.long) for seed in range(60)],
 )
-def test_a_full_pass_after_a_loss_changes_nothing(monkeypatch, seed):
-    replace_sockets_with_segment(monkeypatch)
-    run_virtual(lose_speakers(seed))
+@in_virtual_time
+async def test_a_full_pass_after_a_loss_changes_nothing(monkeypatch, seed):
+    speakers = {}
+
+    async def remember(speaker, run=_Speaker.run):
+        speakers[speaker._shared.node] = speaker
+        await run(speaker)
+
+    monkeypatch.setattr(_Speaker, "run", remember)
+    await lose_speakers(seed, speakers)

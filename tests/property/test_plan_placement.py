@@ -1,25 +1,18 @@
 """A plan says where speakers with fast failover then put addresses that they place together."""
 
-import asyncio
 from collections import Counter
 
 import pytest
-from tests.fakes.memory_segment import replace_sockets_with_segment
-from tests.fakes.virtual_time import run_virtual
-from tests.property.test_plan import (
-    RuleAuthor,
-    ask,
-    carry_out,
-    recover,
-    settle,
-)
+from tests.programs import asking
+from tests.programs.authors import RuleAuthor
+from tests.programs.cluster import run_programs
+from tests.programs.places import NOWHERE
+from tests.programs.planned_changes import carry_out, installed, recover, settle
 from tests.support.cluster import advertisement, node, pool, service
-from tests.support.memory_cluster import NOWHERE, MemoryCluster
 from tests.support.repetitions import amount
 
 from ferrolb.diagnostics.collect import Intent
 from ferrolb.diagnostics.plan import Target
-from ferrolb.speaker.options import FailoverProfile
 
 CHANGES = 8
 
@@ -58,18 +51,12 @@ class Placer(RuleAuthor):
 
 async def compare(seed, counts):
     author = Placer(seed)
-    async with asyncio.TaskGroup() as group:
-        cluster = MemoryCluster(group, has_gossip=True, profile=FailoverProfile.FAST)
-        for obj in author.cluster():
-            cluster.apply(obj)
-        cluster.start_controller()
-        for name in author.nodes:
-            cluster.start_speaker(name)
+    async with installed(author) as cluster:
         then, intent = await settle(cluster), Intent()
         for number in range(CHANGES):
             now = await settle(cluster) if await recover(cluster, intent) else then
-            intent = author.intent(cluster.api.objects)
-            changes = (await ask(cluster, intent)).details["changes"]
+            intent = author.intent(cluster.server.objects)
+            changes = (await asking.plan(cluster, intent)).details["changes"]
             await carry_out(cluster, intent)
             then = await settle(cluster)
             happened = {
@@ -80,15 +67,12 @@ async def compare(seed, counts):
             planned = {one["service"]: (one["now"], one["then"]) for one in changes}
             assert planned == happened, f"seed {seed}, change {number}: {intent}"
             counts.update(one["code"] for one in changes)
-        for task in cluster.tasks.values():
-            task.cancel()
 
 
 @pytest.mark.rule("PLAN-1")
-@pytest.mark.usefixtures("only_errors_logged")
-def test_a_plan_lists_exactly_where_addresses_are_then_placed(monkeypatch):
-    replace_sockets_with_segment(monkeypatch)
+@pytest.mark.usefixtures("memory_hosts")
+def test_a_plan_lists_exactly_where_addresses_are_then_placed():
     counts = Counter()
     for seed in range(amount(5, long=100)):
-        run_virtual(compare(seed, counts))
+        run_programs(compare(seed, counts))
     assert {"addressMoved", "addressAssigned", "addressChanged"} <= counts.keys()

@@ -1,17 +1,9 @@
 """A node with dozens of addresses fails: batches change when they move, and not where to."""
 
-import asyncio
-
 import pytest
-from tests.fakes.memory_segment import replace_sockets_with_segment
-from tests.fakes.virtual_time import run_virtual
 from tests.support import takeovers
-from tests.support.cluster import advertisement, pool
-from tests.support.fast_cluster import fast_cluster, power_off, served
-from tests.support.night import NODES, Output, ask, now
 from tests.support.ownership_world import started
 from tests.support.repetitions import amount
-from tests.support.work import slow_down_passes
 
 from ferrolb.decisions.failover import batches
 from ferrolb.decisions.failover.turns import SERVICES_PER_S, TURN_S
@@ -81,37 +73,3 @@ def test_an_owner_that_answers_for_other_addresses_than_the_first_vetoes():
     world.run(1)
     assert len(kept) > 2 * len(firsts)
     assert world.moves == []
-
-
-def test_each_service_is_told_why_it_has_moved(monkeypatch, tmp_path):
-    replace_sockets_with_segment(monkeypatch)
-    # A pass that needs the CPU blocks the loop, so no others can have begun ahead of a takeover.
-    monkeypatch.setattr("ferrolb.speaker.program.DEFAULT_WORKERS", 1)
-    output = Output()
-    services = (obj for number in range(60) for obj in served(f"s{number}"))
-
-    async def main():
-        objects = (pool("a", "10.0.0.0/24"), advertisement(), *services)
-        async with fast_cluster(NODES, objects, failover_time_s=3) as cluster:
-            for name in NODES:
-                cluster.start_speaker(name)
-            await asyncio.sleep(100)
-            lost = [name for name, seen in cluster.observe().items() if seen["layer2"] == "n1"]
-            output.muted.add("n1")
-            slow_down_passes(monkeypatch)
-            power_off(cluster, "n1", monkeypatch)
-            died_at = now()
-            await asyncio.sleep(20)
-            output.muted |= {*NODES, "", None}
-        return lost, died_at
-
-    lost, died_at = run_virtual(main())
-    output.save(tmp_path)
-    assert len(lost) > 6
-    moments = set()
-    for name in lost:
-        answer = ask(name, "--from", tmp_path, "--at", f"{died_at:%H:%M} UTC")
-        assert answer["code"] == "speakerSilent", answer
-        moments.add(answer["change"]["at"])
-        assert any("no answer for 3." in cause["text"] for cause in answer["causes"]), answer
-    assert len(moments) <= 2, "each successor has announced at one moment, whenever its passes came"

@@ -7,10 +7,10 @@ validated. Their changes are then copied into the scenario.
 from ipaddress import ip_address, ip_network
 
 from tests.fakes.memory_api import merge
+from tests.programs.scenario import NODES, REACT_S, SUBNETS
 from tests.support.cluster import DEADLINE_S, Kubectl, node
 from tests.support.lab_tenant import Tenant, difference
 from tests.support.lab_trial import Trial
-from tests.support.scenario import NODES, REACT_S, SUBNETS
 
 _COPIED = (
     "/api/v1/nodes",

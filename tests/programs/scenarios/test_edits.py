@@ -4,9 +4,9 @@ import re
 
 import pytest
 from tests.fakes.memory_api import merge
+from tests.programs.manifests import served
+from tests.programs.scenario import NODES, REACT_S
 from tests.support.cluster import advertisement, pool
-from tests.support.fast_cluster import served
-from tests.support.scenario import NODES, REACT_S
 
 from ferrolb.model import EXCLUDE_LABEL, HOLD_S
 from ferrolb.speaker.options import FailoverProfile
@@ -136,7 +136,7 @@ def test_an_unfit_owner_hands_over_and_gets_the_address_back(scenario, patch):
 @pytest.mark.rule("PLAN-1")
 @pytest.mark.parametrize("profile", FailoverProfile)
 def test_the_predicted_node_takes_over_from_a_drained_one(start_scenario, profile):
-    scenario = start_scenario(profile=profile)
+    scenario = start_scenario(failover_profile=profile)
     serve(scenario, LAN, advertisement())
     owner = scenario.owner(IP)
     plan = scenario.plan(drained=[owner])

@@ -1,10 +1,11 @@
 """When an address moves. Labs show that it does; its times are pinned here, on a virtual clock."""
 
 import pytest
+from tests.programs.manifests import served
+from tests.programs.scenario import DEAD_S, REPORT_S, START_S
 from tests.support.cluster import advertisement, pool, with_failback
-from tests.support.fast_cluster import DEAD_S, served
-from tests.support.scenario import REPORT_S, START_S
 
+from ferrolb.platform.net import KUBELET_PORT
 from ferrolb.speaker.options import FailoverProfile
 
 pytestmark = pytest.mark.rule("L1", "L2")
@@ -13,6 +14,8 @@ IP = "10.0.0.1"
 GRACE_S = 6
 AT_ONCE_S = 0.5
 """The default failover time, and the successor's checks."""
+SUSPECTED_S = 1.5
+"""Until the gossip suspects a silent speaker, with which its grace begins."""
 
 
 def serve(scenario, layer2=None):
@@ -42,7 +45,7 @@ def test_an_owner_is_replaced_at_once_and_returns_without_a_gap(start_scenario, 
 
 @pytest.mark.rule("C-12")
 def test_a_stopped_speaker_answers_for_a_second_while_its_successor_is_late(start_scenario):
-    scenario = start_scenario(profile=FailoverProfile.METALLB)
+    scenario = start_scenario(failover_profile=FailoverProfile.METALLB)
     owner = serve(scenario)
     scenario.delay_gossip(0.8)
     scenario.stop(owner)
@@ -52,13 +55,22 @@ def test_a_stopped_speaker_answers_for_a_second_while_its_successor_is_late(star
     assert scenario.owner(IP) != owner
 
 
-@pytest.mark.parametrize("fault", ["stop", "freeze"])
-def test_the_address_moves_when_the_grace_is_over(start_scenario, fault):
+def test_the_address_of_a_stopped_speaker_moves_when_the_grace_is_over(start_scenario):
     scenario = start_scenario(restart_grace_s=GRACE_S)
     owner = serve(scenario)
-    getattr(scenario, fault)(owner)
+    scenario.stop(owner)
     assert scenario.watch(IP, GRACE_S - AT_ONCE_S) == [{owner}]
     scenario.wait(2 * AT_ONCE_S)
+    assert scenario.owner(IP) != owner
+
+
+def test_the_address_of_a_frozen_speaker_moves_when_the_grace_is_over(start_scenario):
+    """No closed socket tells the others, so stand-ins begin only when the gossip suspects it."""
+    scenario = start_scenario(restart_grace_s=GRACE_S)
+    owner = serve(scenario)
+    scenario.freeze(owner)
+    assert scenario.watch(IP, GRACE_S) == [set(), {owner}]
+    scenario.wait(SUSPECTED_S + AT_ONCE_S)
     assert scenario.owner(IP) != owner
 
 
@@ -68,9 +80,9 @@ def test_the_address_leaves_within_a_second_if_the_node_follows_its_speaker(scen
     scenario.stop(owner)
     assert scenario.watch(IP, 2.5) == [{owner}]
     if end == "death":
-        scenario.hosts.dead.add(owner)
+        scenario.cluster.unplug(owner)
     elif end == "kubelet":
-        scenario.hosts.without_kubelet.add(owner)
+        scenario.cluster[owner].ports.remove(KUBELET_PORT)
     else:
         scenario.patch("nodes", owner, {"spec": {"unschedulable": True}})
     scenario.wait(1)

@@ -5,10 +5,10 @@ from collections import Counter
 
 import pytest
 from tests.fakes.memory_api import merge
+from tests.programs.manifests import served
+from tests.programs.operations import metrics_of
+from tests.programs.scenario import DEAD_S, NODES, REACT_S, START_S, SUBNETS
 from tests.support.cluster import advertisement, pool
-from tests.support.fast_cluster import DEAD_S, served
-from tests.support.planned_work import metrics_of
-from tests.support.scenario import NODES, REACT_S, START_S, SUBNETS
 
 pytestmark = pytest.mark.rule("L1", "L2")
 

@@ -1,9 +1,10 @@
 """No node answers for an address: its Service says why, and which node answers again."""
 
 import pytest
+from tests.programs.manifests import served
+from tests.programs.operations import deploy_after_long_absence
+from tests.programs.scenario import NODES, REPORT_S
 from tests.support.cluster import advertisement, pool
-from tests.support.fast_cluster import served, start_after_long_absence
-from tests.support.scenario import NODES, REPORT_S
 
 pytestmark = pytest.mark.rule("C-25")
 
@@ -71,6 +72,6 @@ def test_speakers_go_one_after_the_other_and_come_back(start_scenario):
     assert warners(scenario)[-1] == "metallb-controller"
 
     for node in NODES:
-        scenario.call(start_after_long_absence, scenario.cluster, node)
+        scenario.call(deploy_after_long_absence, scenario.cluster, node)
     scenario.wait(REPORT_S)
     assert_owner_is_named(scenario)

@@ -1,4 +1,4 @@
-"""`--at` on the decisions that earlier releases logged in the night of `tests/support/night.py`."""
+"""`--at` on what earlier releases logged in the night of `tests/programs/night.py`."""
 
 import json
 from pathlib import Path

@@ -1,9 +1,6 @@
 """The past of a Service that has a node for each address, or whose only address changes."""
 
-import asyncio
-
-from tests.fakes.virtual_time import run_virtual
-from tests.support.night import FAILOVER, Night, Output, ask, line, now
+from tests.support.night import FAILOVER, ask, line
 
 
 def record(time, ip, node, **fields):
@@ -33,24 +30,3 @@ def test_an_earlier_releases_record_of_a_new_address_is_not_about_a_second_one(t
     (tmp_path / "speaker.log").write_text(lost + found)
     verdict = ask("shop/web", "--from", tmp_path, "--at=2025-01-15T03:14Z")["verdict"]
     assert verdict.endswith("shop/web was announced by n1, because an endpoint was ready.")
-
-
-def test_a_changed_address_is_not_taken_for_a_second_one(monkeypatch, tmp_path):
-    async def renumber_and_fail():
-        async with asyncio.TaskGroup() as group:
-            night = Night(group, output, monkeypatch)
-            await night.begin()
-            night.serve("web", loadBalancerIP="10.0.0.77")
-            await asyncio.sleep(90)
-            before, at = night.owner("web"), now()
-            await night.power_off(before)
-            await asyncio.sleep(10)
-            assert night.address("web") == "10.0.0.77"
-            after = night.owner("web")
-            night.end()
-        return at, f"moved from {before} to {after}, because the speaker on {before} was silent."
-
-    output = Output()
-    at, move = run_virtual(renumber_and_fail())
-    output.save(tmp_path)
-    assert ask("shop/web", "--from", tmp_path, "--at", f"{at:%H:%M} UTC")["verdict"].endswith(move)

@@ -2,19 +2,22 @@
 
 import asyncio
 import zipfile
-from datetime import UTC, datetime
 
 import pytest
 from tests.fakes.memory_api import merge
-from tests.fakes.memory_segment import replace_sockets_with_segment
-from tests.fakes.virtual_time import run_virtual
-from tests.property.test_plan import (
-    RuleAuthor,
-    ask,
-    settle,
+from tests.programs import asking
+from tests.programs.asking import survey
+from tests.programs.authors import RuleAuthor
+from tests.programs.cluster import run_programs
+from tests.programs.manifests import network_down
+from tests.programs.objects import (
+    flags,
+    node_addresses,
+    status,
 )
+from tests.programs.operations import cordon
+from tests.programs.planned_changes import installed, settle
 from tests.support.cluster import advertisement, pool, service
-from tests.support.memory_cluster import MemoryCluster, network_down
 from tests.support.observing import NODES, Observed, endpoints
 from tests.support.repetitions import amount
 
@@ -23,7 +26,6 @@ from ferrolb.diagnostics.collect.archive import Archive
 from ferrolb.diagnostics.collect.archived import ArchiveSource
 from ferrolb.diagnostics.plan import Target
 from ferrolb.model import OTHER_PODS_ANNOTATION, ServiceKey
-from ferrolb.speaker.options import FailoverProfile
 
 SERVICES = [f"s{number}" for number in range(6)]
 CHANGES = 3
@@ -43,12 +45,14 @@ OBSERVED = {
 class Author(RuleAuthor):
     """Writes clusters in which each of the election's rules decides now and then."""
 
+    lb_class = ""
+
+    def __init__(self, seed):
+        super().__init__(seed)
+        self.nodes = NODES
+
     def scope(self):
         return self.some(0.2, nodeSelectors=self.selectors())
-
-    def own_node(self, name):
-        addresses = [{"type": "InternalIP", "address": f"10.0.0.20{name[1]}"}]
-        return merge(self.node(name), {"status": {"addresses": addresses}})
 
     def pods(self, name):
         homes = self.sample(NODES, self.randint(1, 3))
@@ -75,7 +79,7 @@ class Author(RuleAuthor):
         )
 
     def cluster(self):
-        yield from map(self.own_node, NODES)
+        yield from map(self.node, NODES)
         yield pool("a", "10.0.0.0/24")
         if self.random() < 0.7:
             preferred = [{"weight": 10, "preference": self.selectors()[0]}]
@@ -91,7 +95,7 @@ class Author(RuleAuthor):
 
     def change(self):
         if self.random() < 0.3:
-            return self.own_node(self.choice(NODES))
+            return self.node(self.choice(NODES))
         return self.pods(self.choice(SERVICES))
 
 
@@ -102,14 +106,13 @@ def nodes_of(place):
 
 async def check_plan(cluster, places):
     everything = Intent(deleted=[Target("Service", "default", name) for name in SERVICES])
-    changes = (await ask(cluster, everything)).details["changes"]
+    changes = (await asking.plan(cluster, everything)).details["changes"]
     planned = {one["service"]: one["now"] for one in changes if one["now"]["addresses"]}
     assert planned == {name: place for name, place in places.items() if place["addresses"]}
 
 
 async def explained(cluster, name):
-    cluster.api.server_time = datetime.now(UTC)
-    return await Explainer(Survey(ApiSource(cluster.api))).service(ServiceKey(*name.split("/")))
+    return await Explainer(survey(cluster)).service(ServiceKey(*name.split("/")))
 
 
 async def check_explain(cluster, places):
@@ -131,8 +134,8 @@ async def check_archive(cluster, folder):
     """An archive of `gather` gives the same answers as the cluster."""
     path = folder / "report.zip"
     with zipfile.ZipFile(path, "w") as packed:
-        await gather(cluster.api, packed, lb_namespace="", log_params={}, scratch=folder)
-    live = await answers_from(ApiSource(cluster.api))
+        await gather(cluster.server, packed, lb_namespace="", log_params={}, scratch=folder)
+    live = await answers_from(ApiSource(cluster.server))
     assert await answers_from(ArchiveSource(Archive(path))) == live
 
 
@@ -141,7 +144,7 @@ def check_observer(cluster):
     shown = [
         obj | {"kind": kind}
         for plural, kind in OBSERVED.items()
-        for obj in cluster.api.objects[plural].values()
+        for obj in cluster.server.objects[plural].values()
     ]
     observer = Observed("speaker", *shown)
     assert observer.wait() == [], [*observer.ledger.differences()]
@@ -156,36 +159,26 @@ async def check(cluster):
 
 async def compare(seed, folder):
     author = Author(seed)
-    async with asyncio.TaskGroup() as group:
-        cluster = MemoryCluster(group, has_gossip=True, profile=FailoverProfile.FAST)
-        for obj in author.cluster():
-            cluster.apply(obj)
-        cluster.start_controller()
-        for name in NODES:
-            cluster.start_speaker(name, cordon_is_maintenance=True)
+    own_ips = (node_addresses(name, f"10.0.0.20{name[1]}") for name in NODES)
+    async with installed(author, *own_ips, flags("speaker", cordon_is_maintenance=True)) as cluster:
         await check(cluster)
         for _ in range(CHANGES):
             cluster.apply(author.change())
             await check(cluster)
         await check_archive(cluster, folder)
-        status = {"status": {"conditions": [network_down()]}}
-        await cluster.api.patch(f"/api/v1/nodes/{author.choice(NODES)}", status)
+        cluster.change(status(f"Node {author.choice(NODES)}", conditions=[network_down()]))
         await asyncio.sleep(1)
         cluster.apply(author.change())
         await check(cluster)
         await check_archive(cluster, folder)
-        cordon = {"spec": {"unschedulable": True}}
-        await cluster.api.patch(f"/api/v1/nodes/{author.choice(NODES)}", cordon)
+        cordon(cluster, author.choice(NODES))
         places = await settle(cluster)
         await check_plan(cluster, places)  # the observer assumes the default flags
         await check_explain(cluster, places)
-        for task in cluster.tasks.values():
-            task.cancel()
 
 
 @pytest.mark.rule("PLAN-1", "OBS-1")
-@pytest.mark.usefixtures("only_errors_logged")
+@pytest.mark.usefixtures("memory_hosts")
 @pytest.mark.parametrize("seed", sorted({*range(amount(7, long=100)), 14, 45, 55}))
-def test_commands_and_observer_name_the_nodes_that_the_speakers_elect(seed, monkeypatch, tmp_path):
-    replace_sockets_with_segment(monkeypatch)
-    run_virtual(compare(seed, tmp_path))
+def test_commands_and_observer_name_the_nodes_that_the_speakers_elect(seed, tmp_path):
+    run_programs(compare(seed, tmp_path))

@@ -3,22 +3,21 @@
 import asyncio
 import tomllib
 from collections import Counter
+from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
 from tests.fakes.memory_api import MemoryApi
-from tests.fakes.memory_network import HOST
-from tests.fakes.memory_segment import replace_sockets_with_segment
-from tests.fakes.pod_links import with_pod_links
-from tests.fakes.virtual_time import run_virtual
-from tests.support.cluster import advertisement, pool
-from tests.support.fast_cluster import (
-    crash,
-    fast_cluster,
-    power_off,
-    served,
-    start_after_long_absence,
+from tests.fakes.memory_hosts import HOST
+from tests.programs.cluster import bare, in_virtual_time, run_programs
+from tests.programs.manifests import served
+from tests.programs.objects import (
+    flags,
+    link,
 )
+from tests.programs.operations import deploy_after_long_absence
+from tests.programs.places import observe
+from tests.support.cluster import advertisement, pool
 from tests.support.work import counting
 
 from ferrolb.protocols.arp_ndp import Announcer
@@ -49,7 +48,7 @@ class Meter:
         self.until_announced.clear()
         self.reports.clear()
         self.reports_until_announced.clear()
-        writes = cluster.api.writes
+        writes = cluster.server.writes
         writes.clear()
         await asyncio.sleep(SETTLE_S)
         assert owners(cluster).keys() <= cluster.tasks.keys()
@@ -62,8 +61,7 @@ class Meter:
 
 
 @pytest.fixture
-def meter(monkeypatch):
-    replace_sockets_with_segment(monkeypatch)
+def meter(monkeypatch, memory_hosts):
     meter = Meter()
     reconcile = ServiceAnnouncer.reconcile
 
@@ -91,22 +89,25 @@ def meter(monkeypatch):
 
 
 def host():
-    _, number = HOST.get((None, None))
-    return number
+    return HOST.get().name
 
 
 def owners(cluster):
-    return Counter(each["layer2"] for each in cluster.observe().values())
+    return Counter(each["layer2"] for each in observe(cluster).values())
 
 
-def three_nodes(**gossip):
+@asynccontextmanager
+async def three_nodes(**gossip):
     services = (obj for number in range(SERVICES) for obj in served(f"s{number}"))
-    return fast_cluster(NODES, (pool("a", "10.0.0.0/24"), advertisement(), *services), **gossip)
+    async with bare(NODES, flags("gossip", **gossip)) as cluster:
+        cluster.apply(pool("a", "10.0.0.0/24"), advertisement(), *services)
+        cluster.start("c1")
+        await asyncio.sleep(3)
+        yield cluster
 
 
 async def start(cluster, meter):
-    for name in NODES:
-        cluster.start_speaker(name)
+    cluster.deploy(*NODES)
     counts = await meter.measure(cluster, addresses=SERVICES)
     await asyncio.sleep(1)  # speakers publish the interfaces on which a client has just asked
     return counts
@@ -121,10 +122,10 @@ def test_a_start_and_a_move(meter):
         async with three_nodes(restart_grace_s=0) as cluster:
             of_start = await start(cluster, meter)
             moving = owners(cluster)["n1"]
-            crash(cluster, "n1")
+            cluster.kill("n1")
             return of_start, await meter.measure(cluster, addresses=moving)
 
-    of_start, of_move = run_virtual(main())
+    of_start, of_move = run_programs(main())
     assert excesses("start", of_start) == {}
     assert excesses("move", of_move) == {}
 
@@ -138,14 +139,14 @@ def test_a_death(meter, monkeypatch, pass_s):
             await start(cluster, meter)
             moving = owners(cluster)["n1"]
             meter.pass_s = pass_s
-            power_off(cluster, "n1", monkeypatch)
+            cluster.power_off("n1")
             return await meter.measure(cluster, addresses=moving)
 
-    assert excesses("death", run_virtual(main())) == {}
+    assert excesses("death", run_programs(main())) == {}
 
 
-def test_a_replaced_pod(meter, monkeypatch):
-    links = with_pod_links(monkeypatch)
+@in_virtual_time
+async def test_a_replaced_pod(meter):
     plugins = {
         "Cilium": ("lxc{:012x}", False),
         "Calico": ("cali{:011x}", False),
@@ -153,28 +154,26 @@ def test_a_replaced_pod(meter, monkeypatch):
         "Antrea, before the link joins its bridge": ("web-7d9c-{:06x}", False),
     }
 
-    async def replace_pod(name, *, has_master):
+    async def replace_pod(cluster, name, *, has_master):
         meter.passes.clear()
         with counting() as work:
-            links[1].add(name, has_master=has_master)
-            links[1].delete(name)
+            for links in ({name: {"kind": "veth", "has_master": has_master}}, {name: None}):
+                cluster.change({"Links n1": links})
+                cluster["n1"].monitor.report_at_once()
         await asyncio.sleep(1)
         return {"passes": meter.passes.total(), "lines": work.lines}
 
-    async def main():
-        async with three_nodes() as cluster:
-            await start(cluster, meter)
-            for number in range(PODS):
-                links[1].add(f"lxc{number:012x}")
-            for plugin, (name, has_master) in plugins.items():
-                counts = await replace_pod(name.format(PODS), has_master=has_master)
-                assert excesses("pod", counts) == {}, plugin
-            assert excesses("port", await replace_pod("vnet7", has_master=True)) == {}
-            _, endpoints = served("s0", homes=["n2"])
-            cluster.apply(endpoints)
-            assert excesses("endpoint", await meter.measure(cluster, addresses=1)) == {}
-
-    run_virtual(main())
+    async with three_nodes() as cluster:
+        await start(cluster, meter)
+        cluster.change(*(link("n1", f"lxc{number:012x}", kind="veth") for number in range(PODS)))
+        await asyncio.sleep(1)
+        for plugin, (name, has_master) in plugins.items():
+            counts = await replace_pod(cluster, name.format(PODS), has_master=has_master)
+            assert excesses("pod", counts) == {}, plugin
+        assert excesses("port", await replace_pod(cluster, "vnet7", has_master=True)) == {}
+        _, endpoints = served("s0", homes=["n2"])
+        cluster.apply(endpoints)
+        assert excesses("endpoint", await meter.measure(cluster, addresses=1)) == {}
 
 
 def test_a_restart(meter):
@@ -182,9 +181,9 @@ def test_a_restart(meter):
         async with three_nodes() as cluster:
             await start(cluster, meter)
             kept = owners(cluster)["n1"]
-            crash(cluster, "n1")
+            cluster.kill("n1")
             await asyncio.sleep(SETTLE_S)
-            start_after_long_absence(cluster, "n1")
+            deploy_after_long_absence(cluster, "n1")
             return await meter.measure(cluster, addresses=kept)
 
-    assert excesses("restart", run_virtual(main())) == {}
+    assert excesses("restart", run_programs(main())) == {}

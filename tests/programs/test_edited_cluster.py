@@ -1,24 +1,28 @@
 """What the commands say about IP families, leftover objects and sharers; the programs run."""
 
 import asyncio
-from datetime import UTC, datetime
 
 import pytest
-from tests.fakes.memory_segment import replace_sockets_with_segment
-from tests.fakes.virtual_time import run_virtual
-from tests.support.cluster import advertisement, node, pool, service
+from tests.programs import asking
+from tests.programs.asking import survey, text_of
+from tests.programs.cluster import bare, run_programs
+from tests.programs.objects import (
+    NO_GOSSIP,
+    OWN,
+    dual_stack,
+)
+from tests.programs.places import observe
+from tests.support.cluster import advertisement, pool, service
 from tests.support.file_edits import ROUTERS, Peer
-from tests.support.memory_cluster import OWN, MemoryCluster
 
-from ferrolb.diagnostics.collect import ApiSource, Intent, Survey, read_change
+from ferrolb.diagnostics.collect import Intent
 from ferrolb.diagnostics.collect.checking import read_everything
 from ferrolb.diagnostics.explain import Examination, cluster_status, explain_service
 from ferrolb.diagnostics.explain.migration.losses import losses
-from ferrolb.diagnostics.plan import Target, answer_plan
-from ferrolb.diagnostics.report import render_text
+from ferrolb.diagnostics.plan import Target
 from ferrolb.model import ServiceKey
-from ferrolb.speaker.options import FailoverProfile
 
+NODES = ("n1", "n2")
 IP = "10.0.0.1"
 FOUR = pool("lan", f"{IP}/32")
 BOTH = pool("lan", f"{IP}/32", "fd00::1/128")
@@ -27,10 +31,7 @@ ROUTED = advertisement() | {"kind": "BGPAdvertisement"}
 PEER = Peer("four", 4).written()
 OPT_IN = "ferrolb.io/share-with-other-pods"
 
-
-@pytest.fixture(autouse=True)
-def _in_memory(monkeypatch):
-    replace_sockets_with_segment(monkeypatch)
+pytestmark = pytest.mark.usefixtures("memory_hosts")
 
 
 def endpoints(name="web", on="n1"):
@@ -44,38 +45,29 @@ class Settled:
     """Two nodes with these objects, once the programs have reported on them."""
 
     def __init__(self, *objects, has_gossip=False, deleting=(), applying=()):
-        run_virtual(self._run(objects, has_gossip, Intent(deleted=deleting, applied=applying)))
+        run_programs(self._run(objects, has_gossip, Intent(deleted=deleting, applied=applying)))
 
     async def _run(self, objects, has_gossip, intent):
-        async with asyncio.TaskGroup() as group:
-            cluster = MemoryCluster(group, has_gossip=has_gossip, profile=FailoverProfile.FAST)
-            cluster.start_controller()
-            for name in ("n1", "n2"):
-                cluster.apply(node(name))
-                cluster.start_speaker(name)
+        async with bare(NODES, {} if has_gossip else NO_GOSSIP) as cluster:
+            for address in ROUTERS.values():
+                cluster.add_router(address, asn=64512)
+            cluster.change(*map(dual_stack, NODES))
+            cluster.start("c1")
+            cluster.deploy(*NODES)
             for obj in objects:
                 await asyncio.sleep(0.1)
                 cluster.apply(obj)
             await asyncio.sleep(14)
-            cluster.api.server_time = datetime.now(UTC)
-            self.places = cluster.observe()
-            self.events = str(cluster.api.event_messages)
-            self.decisions = await read_everything(Survey(ApiSource(cluster.api)))
-            survey = Survey(ApiSource(cluster.api))
-            change = await read_change(survey, intent)
-            self.plan = text_of(answer_plan(survey.snapshot(), change, output="text"))
-            for task in cluster.tasks.values():
-                task.cancel()
+            self.places = observe(cluster)
+            self.events = str(cluster.server.event_messages)
+            self.decisions = await read_everything(survey(cluster))
+            self.plan = text_of(await asking.plan(cluster, intent, output="text"))
 
     def explain(self, name="web"):
         return text_of(explain_service(Examination(self.decisions), ServiceKey("default", name)))
 
     def status(self):
         return text_of(cluster_status(self.decisions))
-
-
-def text_of(answer):
-    return "\n".join(render_text(answer, is_wide=True))
 
 
 def test_explain_says_why_a_pool_for_ipv6_gives_no_second_address():

@@ -5,10 +5,15 @@ from collections import Counter
 from random import Random
 
 from msgspec.json import encode
-from tests.fakes.memory_network import replace_sockets
-from tests.fakes.virtual_time import run_virtual
+from tests.programs.cluster import bare, run_programs
+from tests.programs.manifests import FROM_POOL
+from tests.programs.objects import (
+    NO_GOSSIP,
+    OWN,
+    SLOW_FAILOVER,
+)
+from tests.programs.places import observe
 from tests.support.cluster import advertisement, node, pool, service
-from tests.support.memory_cluster import MARK, OWN, MemoryCluster
 from tests.support.repetitions import amount
 
 from ferrolb.decisions.announce import Advertise, View, addresses_of, decide, decide_routes
@@ -33,11 +38,11 @@ OF_NODES = (*KEYS, EXCLUDE_LABEL, "maintenance", "NetworkUnavailable", "Ready", 
 class Author(Random):
     """Changes one thing at a time: a pass for another reason would hide a missing one."""
 
-    def __init__(self, seed, group):
+    def __init__(self, seed, cluster):
         super().__init__(seed)
         self.has_gossip = seed % 3 != 0
-        self.cluster = MemoryCluster(group, has_gossip=self.has_gossip)
-        self.api = self.cluster.api
+        self.cluster = cluster
+        self.api = cluster.server
 
     def selectors(self, key):
         operator = self.choice(["In", "In", "NotIn", "Exists", "DoesNotExist"])
@@ -66,7 +71,7 @@ class Author(Random):
             "externalTrafficPolicy": self.choice(["Cluster", "Local"]),
         }
         status = {"loadBalancer": {"ingress": [{"ip": f"10.0.0.{number + 1}"}]}}
-        one = service(f"s{number}", annotations={MARK: "p"}, **spec)
+        one = service(f"s{number}", annotations={FROM_POOL: "p"}, **spec)
         self.api.put("services", one | {"status": status})
 
     def endpoints(self, number=None):
@@ -83,6 +88,8 @@ class Author(Random):
         self.api.put("nodes", node(name, **labels))
 
     def start(self):
+        self.cluster.change(SLOW_FAILOVER if self.has_gossip else NO_GOSSIP)
+        self.cluster.add_router("10.9.0.1", asn=1)
         self.cluster.apply(pool("p", "10.0.0.0/24"))
         for make in (self.layer2, self.routes, self.peer):
             make()
@@ -91,8 +98,7 @@ class Author(Random):
             self.endpoints(number)
         for name in NODES:
             self.node(name)
-        for name in NODES[:3]:
-            self.cluster.start_speaker(name)
+        self.cluster.deploy(*NODES[:3])
 
     async def change(self, kind):
         """Make a change; return its kind, which is "new" if it has met a deleted Node."""
@@ -112,12 +118,10 @@ class Author(Random):
 
     async def switch_speaker(self, name, obj):
         if name in self.cluster.tasks:
-            task = self.cluster.tasks.pop(name)
-            task.cancel()
-            await asyncio.wait([task])
+            await self.cluster.stop(name)
             self.api.remove("pods", (OWN, name))
         elif kube.decode_node(encode(obj)).is_ready:  # otherwise it would report that it starts
-            self.cluster.start_speaker(name)
+            self.cluster.deploy(name)
 
     def flipped(self, kind, obj):
         metadata = obj["metadata"]
@@ -133,7 +137,7 @@ class Author(Random):
         return [decode(encode(one)) for one in self.api.objects[plural].values()]
 
     def expected(self):
-        """Return what `MemoryCluster.observe` should, from whole Nodes and without any index."""
+        """Return what `observe` should, from whole Nodes and without any index."""
         speakers = frozenset(self.cluster.tasks)
         objects = ConfigurationObjects.by_kind(
             lambda kind: list(self.api.objects[kind.lower() + "s"].values())
@@ -167,26 +171,23 @@ class Author(Random):
 
 
 async def compare(seed, effective):
-    async with asyncio.TaskGroup() as group:
-        author = Author(seed, group)
+    async with bare(NODES) as cluster:
+        author = Author(seed, cluster)
         author.start()
         kind, before = "start", None
         kinds = [*OF_OBJECTS, *OF_NODES]
         for number, following in enumerate(author.sample(kinds, len(kinds))):
             await asyncio.sleep(SETTLE_S)
             expected = author.expected()
-            if author.cluster.observe() != expected:
+            if observe(cluster) != expected:
                 await asyncio.sleep(HANDOVER_S)
-            assert author.cluster.observe() == expected, f"seed {seed}, change {number}: {kind}"
+            assert observe(cluster) == expected, f"seed {seed}, change {number}: {kind}"
             effective[kind] += expected != before
             kind, before = await author.change(following), expected
-        for task in author.cluster.tasks.values():
-            task.cancel()
 
 
-def test_speakers_announce_after_each_change_what_follows_from_scratch(monkeypatch):
-    replace_sockets(monkeypatch)
+def test_speakers_announce_after_each_change_what_follows_from_scratch(memory_hosts):
     effective = Counter()
     for seed in range(CLUSTERS):
-        run_virtual(compare(seed, effective))
+        run_programs(compare(seed, effective))
     assert set(+effective) == {*OF_OBJECTS, *OF_NODES, "start", "new"}

@@ -6,11 +6,17 @@ from functools import cache
 
 import pytest
 from tests.fakes.memory_api import merge
-from tests.fakes.memory_network import HOST, replace_sockets
-from tests.fakes.virtual_time import run_virtual
+from tests.fakes.memory_hosts import HOST
+from tests.programs.cluster import bare, in_virtual_time, run_programs
+from tests.programs.manifests import FROM_POOL
+from tests.programs.objects import (
+    NO_GOSSIP,
+    SLOW_FAILOVER,
+    condition,
+)
+from tests.programs.places import answering, observe
 from tests.support.announcing import match
 from tests.support.cluster import advertisement, node, pool, service
-from tests.support.memory_cluster import MARK, MemoryCluster
 from tests.support.work import counting
 
 from ferrolb.model import MAINTENANCE_ANNOTATION
@@ -28,12 +34,8 @@ REPEATED = (
 """What goes through all Nodes, or is done for each Service."""
 
 POOL = pool("p", "10.0.0.0/20")
-NOT_READY = {"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}
 
-
-@pytest.fixture(autouse=True)
-def _without_sockets(monkeypatch):
-    replace_sockets(monkeypatch)
+pytestmark = pytest.mark.usefixtures("memory_hosts")
 
 
 def worker(name, **labels):
@@ -57,25 +59,22 @@ def fill(cluster, *, nodes, services, policy="Cluster", homes=("n1",)):
     for number in range(nodes):
         cluster.apply(worker(f"n{number}"))
     for number in range(services):
-        one = service(f"s{number}", annotations={MARK: "p"}, externalTrafficPolicy=policy)
+        one = service(f"s{number}", annotations={FROM_POOL: "p"}, externalTrafficPolicy=policy)
         status = {"loadBalancer": {"ingress": [{"ip": f"10.0.1.{number}"}]}}
         spec = {"clusterIPs": ["10.96.0.1"]}
-        cluster.api.put("services", merge(one, {"spec": spec, "status": status}))
+        cluster.server.put("services", merge(one, {"spec": spec, "status": status}))
         cluster.apply(endpoints(f"s{number}", *homes))
 
 
 @asynccontextmanager
 async def running(*, has_gossip=True, has_controller=True, **objects):
-    async with asyncio.TaskGroup() as group:
-        cluster = MemoryCluster(group, has_gossip=has_gossip)
+    async with bare(("n1", "n2"), SLOW_FAILOVER if has_gossip else NO_GOSSIP) as cluster:
         fill(cluster, **objects)
         if has_controller:
-            cluster.start_controller()
-        cluster.start_speaker("n1")
+            cluster.start("c1")
+        cluster.deploy("n1")
         await asyncio.sleep(SETTLE_S)
         yield cluster
-        for task in cluster.tasks.values():
-            task.cancel()
 
 
 def work_of(*changes, nodes=5, services=3, **options):
@@ -91,7 +90,7 @@ def work_of(*changes, nodes=5, services=3, **options):
                 await asyncio.sleep(SETTLE_S)
         return work
 
-    return run_virtual(main())
+    return run_programs(main())
 
 
 def repeated(work):
@@ -143,11 +142,11 @@ def test_readiness_counts_only_without_gossip(has_gossip, passes):
     async def main():
         async with running(nodes=5, services=3, has_gossip=has_gossip) as cluster:
             with counting() as work:
-                await cluster.api.patch("/api/v1/nodes/n1", NOT_READY)
+                cluster.change(condition("n1", "Ready", "Unknown"))
                 await asyncio.sleep(SETTLE_S)
         return work
 
-    assert run_virtual(main()).calls[DECIDING] == passes
+    assert run_programs(main()).calls[DECIDING] == passes
 
 
 @pytest.mark.parametrize(("has_gossip", "passes"), [(True, 0), (False, 3)])
@@ -161,16 +160,16 @@ def test_node_whose_speaker_has_left_still_counts():
 
     async def main():
         async with running(nodes=5, services=3) as cluster:
-            cluster.start_speaker("n2")
+            cluster.deploy("n2")
             await asyncio.sleep(SETTLE_S)
-            cluster.tasks.pop("n2").cancel()
+            cluster.stop("n2")
             await asyncio.sleep(SETTLE_S)
             with counting() as work:
                 cluster.apply(worker("n2", zone="b"))
                 await asyncio.sleep(SETTLE_S)
         return work
 
-    assert run_virtual(main()).calls[DECIDING] >= 3
+    assert run_programs(main()).calls[DECIDING] >= 3
 
 
 def test_label_counts_while_a_selector_uses_it():
@@ -184,24 +183,22 @@ def test_label_counts_while_a_selector_uses_it():
 
 
 @pytest.mark.parametrize("selecting", ["BGPPeer", "BGPAdvertisement"])
-def test_node_in_maintenance_withdraws_its_routes_once_a_label_selects_another(selecting):
+@in_virtual_time
+async def test_node_in_maintenance_withdraws_its_routes_once_a_label_selects_another(selecting):
     specs = {"BGPPeer": {"myASN": 1, "peerASN": 1, "peerAddress": "10.9.0.1"}}
     leaving = {"metadata": {"annotations": {MAINTENANCE_ANNOTATION: "true"}}}
-
-    async def main():
-        async with running(nodes=3, services=1) as cluster:
-            for kind in ("BGPPeer", "BGPAdvertisement"):
-                selectors = [match(uplink="yes")] if kind == selecting else []
-                one = advertisement(**specs.get(kind, {}), nodeSelectors=selectors)
-                cluster.apply(one | {"kind": kind})
-            cluster.apply(merge(worker("n1", uplink="yes"), leaving))
-            cluster.start_speaker("n2")
-            for labels, announcing in (({}, "n1"), ({"uplink": "yes"}, "n2"), ({}, "n1")):
-                cluster.apply(worker("n2", **labels))
-                await asyncio.sleep(SETTLE_S)
-                assert list(cluster.observe()["default/s0"]["bgp"]) == [announcing]
-
-    run_virtual(main())
+    async with running(nodes=3, services=1) as cluster:
+        cluster.add_router("10.9.0.1", asn=1)
+        for kind in ("BGPPeer", "BGPAdvertisement"):
+            selectors = [match(uplink="yes")] if kind == selecting else []
+            one = advertisement(**specs.get(kind, {}), nodeSelectors=selectors)
+            cluster.apply(one | {"kind": kind})
+        cluster.apply(merge(worker("n1", uplink="yes"), leaving))
+        cluster.deploy("n2")
+        for labels, announcing in (({}, "n1"), ({"uplink": "yes"}, "n2"), ({}, "n1")):
+            cluster.apply(worker("n2", **labels))
+            await asyncio.sleep(SETTLE_S)
+            assert list(observe(cluster)["default/s0"]["bgp"]) == [announcing]
 
 
 @pytest.mark.parametrize(
@@ -224,7 +221,7 @@ def test_start_costs_the_sum_of_nodes_and_services_not_their_product(options):
                 pass
 
         with counting() as work:
-            run_virtual(main())
+            run_programs(main())
         return work.lines
 
     lines(5, 1)  # loads what is imported late
@@ -245,7 +242,7 @@ def test_selector_for_each_node_costs_the_sum_not_the_product():
                     await asyncio.sleep(SETTLE_S)
             return work.lines
 
-        return run_virtual(main())
+        return run_programs(main())
 
     assert lines(200) < 10 * lines(20)
 
@@ -262,7 +259,7 @@ def test_fewer_passes_run_without_a_break_among_many_speakers(nodes, most):
                 at_once.append(work.calls[DECIDING])
         return max(at_once)
 
-    assert run_virtual(main()) == most
+    assert run_programs(main()) == most
 
 
 @pytest.mark.rule("L1")
@@ -271,7 +268,7 @@ def test_a_claimed_address_is_given_up_before_the_backlog_is_worked(monkeypatch)
     reconcile, ips = ServiceAnnouncer.reconcile, [f"10.0.1.{number}" for number in range(10)]
 
     async def slowly(services, key):
-        await asyncio.sleep(0.1 if HOST.get()[1] == 1 else 0)
+        await asyncio.sleep(0.1 if HOST.get().name == "n1" else 0)
         return await reconcile(services, key)
 
     async def main():
@@ -279,11 +276,11 @@ def test_a_claimed_address_is_given_up_before_the_backlog_is_worked(monkeypatch)
             cluster.apply(worker("n2", zone="b"))
             for number in range(len(ips)):
                 cluster.apply(endpoints(f"s{number}", "n1", "n2"))
-            cluster.start_speaker("n2")
+            cluster.deploy("n2")
             await asyncio.sleep(SETTLE_S)
             monkeypatch.setattr(ServiceAnnouncer, "reconcile", slowly)
             cluster.apply(worker("n2"))
             await asyncio.sleep(0.4)
-            return {tuple(cluster.answering(ip)) for ip in ips}
+            return {tuple(answering(cluster, ip)) for ip in ips}
 
-    assert run_virtual(main()) == {("n1",), ("n2",)}
+    assert run_programs(main()) == {("n1",), ("n2",)}

@@ -1,0 +1,1 @@
+from tests.programs.fixtures import memory_hosts  # noqa: F401 - a fixture

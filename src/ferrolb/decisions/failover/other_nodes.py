@@ -201,9 +201,10 @@ class OtherNodes:
                 channel.retract(Silent(name))
                 channel.hasten(name, now=now)
         for name in watch.take_reports(now=now):
+            report = Silent(name, max(now - watch.silent_since(name), 0.0))
             if name in self.watched:
-                self._replica.tell_all((Silent(name),), now=now)
+                self._replica.tell_all((report,), now=now)
             elif name in self._ctx.owners:
                 for watcher in self._ctx.cluster.watchers(name):
-                    channel.send(watcher, (Silent(name),), now=now)
+                    channel.send(watcher, (report,), now=now)
         return changed

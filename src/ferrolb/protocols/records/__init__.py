@@ -14,7 +14,7 @@ member every 15 s.
 
 from __future__ import annotations
 
-from ferrolb.protocols.records.channel import Channel
+from ferrolb.protocols.records.channel import RETRY_MAX_S, Channel
 from ferrolb.protocols.records.entries import (
     MAX_DATAGRAM_BYTES,
     MAX_TERM,
@@ -46,6 +46,7 @@ __all__ = [
     "MAX_DATAGRAM_BYTES",
     "MAX_TERM",
     "MAX_WITHHELD",
+    "RETRY_MAX_S",
     "Ask",
     "Channel",
     "Complete",

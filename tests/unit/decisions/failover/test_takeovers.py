@@ -31,7 +31,7 @@ class Successor:
 
     def __init__(self, nodes, **changed):
         facts = {f"n{number}": Facts(interfaces=(card(number),)) for number in range(1, nodes + 1)}
-        speakers, watch = Speakers("n1", grace_s=60), EchoMonitor(lambda _: 0.3)
+        speakers, watch = Speakers("n1", grace_s=60), EchoMonitor(lambda _: 0.3, now=0)
         running = dict.fromkeys(facts, Speaker(PROTOCOL))
         for members in running, running | changed:
             speakers.on_members(members, owners=["n2"], now=0)

@@ -19,8 +19,8 @@ DOUBT_S = BEAT_S + 9 * RETRY_S
 class Watcher:
     """A speaker that watches n2."""
 
-    def __init__(self, *targets, failover_s=0.3):
-        self.monitor = EchoMonitor(lambda node: {"n2": failover_s}[node])
+    def __init__(self, *targets, failover_s=0.3, started_at=0):
+        self.monitor = EchoMonitor(lambda node: {"n2": failover_s}[node], now=started_at)
         self.now, self.sent, self.changes = 100.0, [], []
         for target in targets:
             self.monitor.begin(target, now=self.now)
@@ -45,8 +45,8 @@ class Watcher:
         self.run(7)
         return dict(self.changes)[Health.SILENT]
 
-    def report(self, by="n3"):
-        self.monitor.on_report("n2", by=by, now=self.now)
+    def report(self, by="n3", for_s=0):
+        self.monitor.on_report("n2", by=by, for_s=for_s, now=self.now)
 
 
 def soon_after(seconds):
@@ -214,3 +214,19 @@ def test_an_unwatched_node_can_be_asked_once():
     watcher.monitor.ask_once("n2", now=watcher.now)
     watcher.run(1)
     assert watcher.sent == [Echo("n2", None, tests_gossip_port=True)]
+
+
+@pytest.mark.parametrize(
+    ("started_at", "has_answered", "left_s"),
+    [
+        pytest.param(99.9, False, 1, id="just started"),
+        pytest.param(99.9, True, 3, id="the node has answered since the start"),
+        pytest.param(50, False, 3, id="running for long, and the reporter may have been cut off"),
+    ],
+)
+def test_only_a_silence_from_before_the_start_counts_as_reported(started_at, has_answered, left_s):
+    watcher = Watcher(NODE, failover_s=3, started_at=started_at)
+    if has_answered:
+        watcher.run(BEAT_S / 2, reply="echo")
+    watcher.report(for_s=2)
+    assert watcher.time_to_death() == pytest.approx(left_s, abs=2 * BEAT_S)

@@ -58,6 +58,7 @@ def acknowledged(channel, now):
         (Consent(IP, 5), 4, f"{ADDRESS} {TERM}"),
         (Withdrawn(IP), 5, ADDRESS),
         (Silent("n2"), 6, NODE),
+        (Silent("n2", for_s=2.5), 6, f"{NODE} 000009c4"),
         pytest.param(Digest((3,) * 64, wants_digest=True), 7, "00000003" * 64 + "01", id="digest"),
         (Complete(), 8, ""),
         (Reached("n2"), 9, NODE),

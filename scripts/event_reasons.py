@@ -58,7 +58,7 @@ EVENTS: Final = {
     "StatusSettled": ("Service", "No other program has overwritten the status for 15 minutes."),
     "nodeAssigned": ("Service", "A node has begun to announce the address."),
     "notAnnounced": ("Service", "Why [no node announces](layer2.md#events) the address."),
-    "announceFailed": ("Service", "The elected node lacks the advertisement's interfaces."),
+    "announceFailed": ("Service", "The elected node does not have the advertised interfaces."),
     "addressClaimed": (
         "Service",
         "[Another host](layer2.md#another-host-has-the-address), or a node's own interface, has "
@@ -91,7 +91,7 @@ EVENTS: Final = {
     "proxyNotHealthy": ("Node", "A starting speaker stopped waiting for the service proxy."),
     "speakerLacksAPI": ("Node", "The node's speaker cannot reach the API server."),
     "LeaderElection": ("Lease", "A controller has become [the leader](high-availability.md)."),
-    "MissingRight": ("FerroLB's Pod", "The program's role lacks [a permission](rbac.md)."),
+    "MissingRight": ("FerroLB's Pod", "The program's role does not have [a permission](rbac.md)."),
     "NodeSilent": (
         "Pod",
         "Its node is dead, so the Pod was [marked as not ready](dead-endpoints.md).",

@@ -39,7 +39,8 @@ _REASONS_HEAD: Final = """\
 ## Why an announcement ended
 
 `explain --at` and the web page give these reasons when a node, here n1, has stopped announcing an
-address. If several apply, they name the first.
+address. If several apply, they name the first. "Unless it moved" means that it is a fault only if
+no other node has taken the address over on layer 2.
 
 | because | code | is it a fault? |
 |---|---|---|"""
@@ -62,7 +63,7 @@ def page() -> str:
             if one.code not in seen:
                 rows.setdefault(one.code, one)
         seen.update(rows)
-        lines += [f"## {title}\n", "| code | severity | meaning | remedy |", "|---|---|---|---|"]
+        lines += [f"## {title}\n", "| code | severity | meaning | fix |", "|---|---|---|---|"]
         lines += [
             f"| `{code}` | {one.severity} | {one.meaning} | {one.remedy} |"
             for code, one in sorted(rows.items(), key=lambda row: row[0].lower())

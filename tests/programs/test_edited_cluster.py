@@ -72,7 +72,8 @@ class Settled:
 
 def test_explain_says_why_a_pool_for_ipv6_gives_no_second_address():
     said = Settled(FOUR, pool("six", "fd00::/120"), advertisement(), endpoints(), WEB).explain()
-    assert 'no IPv6 address: both come from one pool; move the range from "six" to "lan"' in said
+    cause = "no IPv6 address: both addresses must come from one pool"
+    assert f'{cause}; move the range from "six" to "lan"' in said
     assert "no IPv6 endpoint" not in said
 
 
@@ -138,7 +139,7 @@ def test_status_joins_the_lines_of_an_error():
 def test_status_names_the_object_that_a_renamed_one_conflicts_with(kind, old, new):
     objects = (advertisement("old", **old), advertisement("new", **new))
     said = Settled(FOUR, *(obj | {"kind": kind} for obj in objects)).status()
-    assert 'delete "old" if left over' in said
+    assert 'delete "old" if no longer needed' in said
 
 
 def sharers(annotations, web_policy="Cluster"):

@@ -167,7 +167,7 @@ def test_the_checks_name_a_shared_address_that_would_be_lost(run, cluster, words
 
 
 @pytest.mark.parametrize(
-    ("port", "why"), [(22, "request one on both"), (80, "both use port TCP/80")]
+    ("port", "why"), [(22, "request one address for both"), (80, "both use port TCP/80")]
 )
 def test_explain_says_why_one_key_has_two_addresses(run, port, why):
     objects = [db(KEY, ports=[{"port": 80}]), beside_db("10.0.0.10", port=port)]

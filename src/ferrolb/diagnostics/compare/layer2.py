@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import NodeName, Service, ServiceKey
 
-_NO_INTERFACE: Final = "the elected node may lack the interfaces that an L2Advertisement names"
+_NO_INTERFACE: Final = "the elected node may not have the interfaces that an L2Advertisement names"
 _NO_SPEAKER: Final = "a ServiceL2Status names a node whose speaker is not known to run"
 _PLACED: Final = "its node would depend on where FerroLB places the other addresses"
 

@@ -136,7 +136,7 @@ def service_not_selected(
     edit = edit.labelled(kubectl.labels_to_add(selectors, service.labels))
     if len(advertisements_for(decisions, pool)) > 1:
         edit = edit.with_side_effect(
-            f"exposes it by {ref.kind} {ref.name}, one of several for its pool"
+            f"exposes it through {ref.kind} {ref.name}, one of several advertisements for its pool"
         )
     return of_pools.SERVICE_NOT_SELECTED(
         service=service.key, ref=ref, selectors=selectors, fix=offer(decisions, edit)

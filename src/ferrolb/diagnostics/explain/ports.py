@@ -33,7 +33,9 @@ def port_lines(snapshot: Snapshot, service: Service) -> Iterator[Cause]:
     sharers = _sharers(snapshot, service)
     text = port_list(service.ports)
     if omitted := _omitted_protocols(snapshot, service, sharers):
-        text += f"; none leads to {port_list(omitted)}, which its Pods also declare"
+        text += (
+            f"; no port of the Service leads to {port_list(omitted)}, which its Pods also declare"
+        )
     yield Cause(PORTS, text)
     if sharers:
         others = [f"{other.key} ({port_list(other.ports)})" for other in sharers]

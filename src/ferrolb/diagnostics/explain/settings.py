@@ -79,7 +79,7 @@ def net_admin_grant(snapshot: Snapshot) -> str:
     """Return what gives the speakers `NET_ADMIN`, as a phrase that follows "by"."""
     if has_operator(snapshot):
         return (
-            "applying deploy/operator-net-admin.yaml, and only then adding "
+            "deploy/operator-net-admin.yaml: apply that file, and only then add "
             "openshift.io/required-scc: ferrolb-net-admin to speakerConfig.annotations"
         )
     return "the chart's speaker.netAdmin, or the Kustomize component net-admin"

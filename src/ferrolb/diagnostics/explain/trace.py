@@ -116,7 +116,9 @@ class Trace:
         if self.failure is None:
             return None
         remark = self.remark()
-        suspects = "the way of the reply, or a firewall or policy that drops only clients"
+        suspects = (
+            "the path of the reply, or a firewall or policy that drops only the traffic of clients"
+        )
         if self._results[Stage.ARRIVAL] is not Result.OK:
             suspects = f"the route from here, {suspects}"
         key = self._service.key

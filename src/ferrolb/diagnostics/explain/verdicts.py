@@ -76,7 +76,7 @@ class Verdicts:
     def gaps(self) -> Iterator[str]:
         """Yield phrases for what `explain` would know, and these verdicts do not."""
         if unexamined := len(self.service_counts.states) - len(self.by_service):
-            yield f"the verdict on {count_of(unexamined, 'Service')}, which ferrolb explain gives"
+            yield f"the state of {count_of(unexamined, 'Service')}, which ferrolb explain can show"
         services = (self._snapshot.services[key] for key in self.by_service)
         if unread := sum(are_backends_unread(self._snapshot, service) for service in services):
             yield f"the Pods of {count_of(unread, 'Service')}, which ferrolb explain reads"

@@ -87,7 +87,7 @@ class Log:
         found = {
             "has damaged records": self._damaged,
             "has records of a newer FerroLB: update this command": self._newer,
-            "lacks lines that the container runtime did not read in time": self._has_gap,
+            "is missing lines that the container runtime did not read in time": self._has_gap,
         }
         if self.entries or self._newer or self._damaged:
             return [text for text, is_true in found.items() if is_true]

@@ -234,7 +234,7 @@ class _Timeline:
         change = replace(change, node=record.by, peers=(record.name,))
         change = _fault(change, what, is_fault=record.state in {"down", "failed"})
         self.changes.append(change)
-        effect = "had a route" if record.state == "up" else "lacked a route"
+        effect = "had a route" if record.state == "up" else "had no route"
         self._add_for_routes(record.by, replace(change, what=effect, why=what))
 
     def _add_for_routes(self, node: str, change: Change) -> None:

@@ -28,7 +28,7 @@ class Restart(NamedTuple):
         changed = name_some(self.fields) or "its settings"
         text = (
             f"a change of {changed} ends the sessions of {name_some(self.nodes)}, and the router "
-            "lacks their routes until they restart"
+            "does not have their routes until the sessions restart"
         )
         return Cause(f"{PEER_KIND}/{self.peer}", text, "sessionRestart", severity=Severity.WARNING)
 

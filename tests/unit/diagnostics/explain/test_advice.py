@@ -78,14 +78,14 @@ def test_only_a_single_router_gets_a_pool_without_a_side_effect(run, peers, is_p
 def test_a_misplaced_pool_that_is_open_to_all_has_a_side_effect(run):
     stray = merge(pool("dmz", "10.0.0.64/30"), {"metadata": {"namespace": "default"}})
     do = json.loads(run([*OURS, stray], "explain", "pool/dmz", "-ojson").text)["do"]
-    assert (pasted(do), "may expose any Service" in do[0]) == ([], True)
+    assert (pasted(do), "may expose any pending Service" in do[0]) == ([], True)
 
 
 @pytest.mark.parametrize(
     ("holder", "objects", "first"),
     [
         ({}, [], f"this moves team/web to {FREE}"),
-        ({}, [FULL], "team/web has not asked for it: add an address"),
+        ({}, [FULL], "team/web has not asked for this address: add another address"),
         ({IPS: IP}, [], "agree with the owner of team/web on one value of " + KEY),
     ],
 )
@@ -133,7 +133,7 @@ def test_status_remarks_on_a_pair_that_is_apart_by_chance(run, ports, is_named):
     pair = [*held("web", IP, {KEY: "k", IPS: IP}), *held("udp", FREE, {KEY: "k"}, ports=ports)]
     output = run([*OURS, pool("lan", f"{IP}/29"), *pair], "status", "--fail-on=warning")
     assert (output.status, output.first[:14]) == (0, "No fault found")
-    assert ("to share, request one on both" in output.text) is is_named
+    assert ("to share, request one address for both" in output.text) is is_named
 
 
 def test_an_overwritten_status_is_not_called_another_request(run):

@@ -31,7 +31,10 @@ def lines(output):
     ("protocols", "line"),
     [
         (["TCP", "UDP"], "ports TCP/53, UDP/53"),
-        (["TCP"], "ports TCP/53; none leads to UDP/5353, which its Pods also declare"),
+        (
+            ["TCP"],
+            "ports TCP/53; no port of the Service leads to UDP/5353, which its Pods also declare",
+        ),
     ],
 )
 def test_ports_have_their_protocols(run, protocols, line):
@@ -51,7 +54,7 @@ def test_an_answered_request_does_not_show_that_clients_resolve_the_address(run)
     asked = facts(questions=[{"address": IP, "asked": 1, "answered": 1}])
     text = run([*OURS, asked], "explain", "default/web").text
     assert "ARP not known" in text
-    assert "does not show that a client asked" in text
+    assert "does not confirm that a client asked" in text
 
 
 def test_versions_are_sorted_by_their_numbers(run):

@@ -86,8 +86,8 @@ def test_a_rollout_that_withdraws_routes_is_commented_out(run, is_graceful):  # 
 @pytest.mark.parametrize(
     ("label", "speakers_report", "why"),
     [
-        ("true", False, "the speakers lack"),
-        ("true", True, "the controller lacks"),
+        ("true", False, "the speakers do not have"),
+        ("true", True, "the controller does not have"),
         ("yes", True, "must be"),
     ],
 )

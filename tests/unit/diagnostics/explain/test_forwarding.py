@@ -43,7 +43,8 @@ def test_the_node_the_sign_and_the_cure_are_named(run, words):
 )
 def test_only_a_probe_that_passes_shows_that_a_failover_would_work(run, of_n2, passes, line):
     of_n1 = report("n1", probed={} if passes is None else {"n2": passes})
-    assert f"failover lan: {line}" in text_of(run([*OURS, of_n1, of_n2], "status"))
+    text = text_of(run([*OURS, of_n1, of_n2], "status"))
+    assert f"failover nodes that may announce pool lan: {line}" in text
 
 
 def test_status_says_what_the_probes_have_seen(run):

@@ -249,7 +249,7 @@ def test_the_operators_speakers_are_told_the_steps_to_net_admin(
     else:
         objects.append(wish)
     text = run(objects, *words, "-ojson").text
-    assert "deploy/operator-net-admin.yaml, and only then adding" in text
+    assert "deploy/operator-net-admin.yaml: apply that file, and only then add" in text
     assert "chart" not in text
 
 
@@ -261,7 +261,9 @@ def test_keeping_connections_under_the_operator_names_the_same_steps(run):
     state = TWO_SPEAKERS[-1] | {"status": {"conditions": [condition]}}
     state["metadata"] = {"name": "speaker-n1", "namespace": SYSTEM}
     objects = [*TWO_SPEAKERS, state, workload("Deployment/controller", {}, **OPERATOR)]
-    assert "applying deploy/operator-net-admin.yaml" in run(objects, "status", "-ojson").text
+    assert (
+        "deploy/operator-net-admin.yaml: apply that file" in run(objects, "status", "-ojson").text
+    )
 
 
 def with_class(controller_pod):

@@ -138,7 +138,7 @@ def test_works_needs_a_clients_whole_connection(connect, fields):
         (SOUND, {"symptom": Symptom.NO_ROUTE}, "fails ok ok unknown", "no route"),
         (SOUND, {"mac": "02:00:00:00:00:99"}, "fails ok ok unknown", "which is not n1"),
         (SOUND, {}, "unknown ok ok unknown", "no host has asked n1"),
-        (SOUND, {"mac": MAC}, "ok ok ok unknown", "the way of the reply"),
+        (SOUND, {"mac": MAC}, "ok ok ok unknown", "the path of the reply"),
         (SOUND, {"symptom": Symptom.STALLED}, "ok ok ok fails", "from here"),
         (SOUND, {"symptom": Symptom.REFUSED}, "unknown ok unknown unknown", "firewall rejects"),
         (SOUND, {"insider": "node n2"}, "unknown ok ok unknown", "This is node n2"),

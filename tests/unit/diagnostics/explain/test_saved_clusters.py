@@ -254,7 +254,7 @@ def ask(tmp_path):
         ("wrongInterface", "eth0", [advertisement(interfaces=["eth1"])]),
         (
             "addressClaimed",
-            "clients reach either",
+            "clients may reach either",
             [facts(claimants=(ClaimantFacts(address=IP, mac="00:00:5e:00:53:07", since=THEN),))],
         ),
         ("notAnnouncedYet", "does not report", [announced("")]),

@@ -141,7 +141,7 @@ def test_the_picture_of_a_service_without_endpoints_marks_the_pods(views):
     ("others", "gap"),
     [
         (MAX_NAMESPACES, "the Pods of 1 Service"),
-        (MAX_EXPLAINED, f"the verdict on {MAX_EXPLAINED + 1} Services"),
+        (MAX_EXPLAINED, f"the state of {MAX_EXPLAINED + 1} Services"),
     ],
 )
 def test_a_view_says_what_it_has_not_read(views, others, gap):

@@ -139,12 +139,12 @@ def test_a_crashed_speaker_is_not_shown_as_announcing(tmp_path):
 @pytest.mark.parametrize(
     ("view", "text"),
     [
-        ("status", "n2 answers in its name for 1 Service"),
+        ("status", "n2 answers on its behalf for 1 Service"),
         ("status", "Carried by former nodes 1200 connections on n3"),
         ("nodes", "n2 stands in for it, for 1 Service"),
         ("nodes", "n2 may announce stands in for n1"),
         ("nodes", "n3 in maintenance still carries 1200 connections"),
-        ("node n1", "n2 answers in its name for 1 Service"),
+        ("node n1", "n2 answers on its behalf for 1 Service"),
         ("node n2", "stands in for n1"),
         ("node n3", "1200 connections on n3"),
     ],

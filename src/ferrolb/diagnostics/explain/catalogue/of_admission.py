@@ -20,7 +20,7 @@ POD_REFUSED = Entry(
 )
 REASON_EXPIRED = POD_REFUSED.variant(
     "the {pod} has not been created, and no event says why",
-    "run the command below, and ask again: a refusal then leaves a new event",
+    "run the command below, then repeat this check: if the Pod is refused, a new event says why",
     severity=Severity.WARNING,
 )
 
@@ -45,7 +45,10 @@ BY_REQUIRED_SCC = POD_REFUSED.variant(
 )
 BY_NET_ADMIN_SCC = POD_REFUSED.variant(
     _BY_SCC,
-    Run("in FerroLB's source folder, this lets the speakers' account run privileged Pods"),
+    Run(
+        "run this in the source folder of FerroLB. It lets the service account of the "
+        "speakers run privileged Pods"
+    ),
     _DROP_ANNOTATION,
 )
 
@@ -61,7 +64,7 @@ QUOTA_EXCEEDED = POD_REFUSED.variant(
 QUOTA_NEEDS_RESOURCES = POD_REFUSED.variant(
     _BY_QUOTA,
     "set {resources} in {place}",
-    Run("or stop limiting that for all Pods in {namespace}"),
+    Run("or remove that resource from the quota, which affects all Pods in {namespace}"),
 )
 QUOTA_MISSING = POD_REFUSED.variant(
     _BY_QUOTA,

@@ -11,8 +11,8 @@ WORKS = Entry(
     (),
     "{addresses}, {summary}; it is normal that ping fails",
     meaning=(
-        'No fault was found. A Service "works" only after `--connect` on a client; otherwise '
-        'it "is announced".'
+        'No fault was found. `explain` says that a Service "works" only after `--connect` has '
+        'succeeded on a client. Otherwise it says that the Service "is announced".'
     ),
 )
 WORKS_WITH_PING = WORKS.variant("{addresses}, {summary}; it should answer ping")
@@ -54,7 +54,7 @@ NOT_READABLE = Entry(
     Severity.UNKNOWN,
     (),
     "the answer is not known: {why}",
-    meaning="A required object is hidden by RBAC, or was never written.",
+    meaning="RBAC does not let you read a required object, or the object was never written.",
     remedy="Ask for [the troubleshooting roles](rbac.md#people).",
 )
 CAUSE_UNKNOWN = NOT_READABLE.variant("the cause is not known")
@@ -73,7 +73,7 @@ ROUTES_UNKNOWN = NOT_READABLE.variant(
 ROUTES_MAY_BE_KEPT = NOT_READABLE.variant(
     "the speaker on {node:some} is being replaced; with graceful restart, routers keep its "
     "earlier routes for up to {seconds} s",
-    "ask again when the speaker is ready",
+    "run this command again when the speaker is ready",
     concerns=(Kind.NODE,),
 )
 SESSION_UNKNOWN = NOT_READABLE.variant(

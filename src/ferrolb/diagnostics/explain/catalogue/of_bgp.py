@@ -18,7 +18,9 @@ NO_PEER = Entry(
     _NONE,
     ("create a BGPPeer in {namespace} with peerAddress, peerASN and myASN",),
     meaning="None of the advertisement's BGPPeers selects the node.",
-    remedy="Create one, or correct `nodeSelectors` or `peers`.",
+    remedy=(
+        "Create a BGPPeer, or correct the BGPPeer's `nodeSelectors` or the advertisement's `peers`."
+    ),
 )
 PEER_NOT_SELECTING = NO_PEER.variant(_SELECTORS, of_nodes.ADD_NODE)
 PEER_SELECTS_NONE = NO_PEER.variant(_SELECTORS, *of_nodes.ADD_ALL_NODES)
@@ -63,7 +65,7 @@ WRONG_OWN_AS = Entry(
     "the router {router} expects another AS than {my_asn}",
     ("set remote-as {my_asn} for the nodes on the router", ForNodes("or correct myASN")),
     meaning="The router rejects `myASN`.",
-    remedy="Correct either side.",
+    remedy="Correct `myASN`, or the ASN that the router expects.",
 )
 
 WRONG_PEER_AS = Entry(
@@ -88,12 +90,15 @@ REJECTED = Entry(
 REJECTED_FROM_SOURCE = REJECTED.variant(
     REJECTED.text,
     "check that the router has {source}, from which {node} connects, as an enabled neighbor",
-    "if it has, read its log",
-    ForNodes("or set sourceAddress to the address that it knows"),
+    "if it does, read the log of the router",
+    ForNodes("or set sourceAddress to the address that the router knows"),
 )
 BAD_ROUTER_ID = REJECTED.variant(
     "the session with the router {router} fails because of a router ID: {message}",
-    ByHand("remove or change routerID: it is the node's own ID, and must differ from the router's"),
+    ByHand(
+        "remove or change routerID: it sets the ID of the node, which must differ from the ID "
+        "of the router"
+    ),
 )
 BAD_HOLD_TIME = REJECTED.variant(
     "the router {router} refuses the node's hold time: {message}",
@@ -107,8 +112,8 @@ NO_SESSION = Entry(
     _SESSION,
     "the session with the router {router} is down: {message}",
     ("read the logs of the router and of the speaker",),
-    meaning="The session is down for another reason.",
-    remedy="Read the logs of both sides.",
+    meaning="The session is down for a reason that no other code covers.",
+    remedy="Read the logs of the router and of the speaker.",
 )
 SOURCE_MISSING = NO_SESSION.variant(
     NO_SESSION.text, ForNodes("remove sourceAddress, or set it to an address of the node")
@@ -126,7 +131,10 @@ FLAPPING = Entry(
     ("read the router's log, and check the link and the timers of both sides",),
     meaning="Three sessions were lost within ten minutes. While the session is down, this is an "
     "error.",
-    remedy="Remove the named cause. For BFD echo, [let the node forward it](bfd.md#limits).",
+    remedy=(
+        "Fix the cause that the finding names. If it is BFD echo, [let the node forward the echo "
+        "packets](bfd.md#limits)."
+    ),
 )
 ECHO_LOST = FLAPPING.variant(
     "the session with the router {router} keeps ending: its BFD echo packets do not return",
@@ -148,14 +156,14 @@ COMPETING_SESSION = Entry(
     ),
     meaning="Another program on the node speaks BGP, often the CNI plugin.",
     remedy=(
-        "Stop its session, or give each node its own BGPPeer, with a second address as "
-        "`sourceAddress`."
+        "Stop that program's session. Or give each node its own BGPPeer, with a second address of "
+        "the node as `sourceAddress`."
     ),
 )
 OTHER_BGP_PROGRAM = COMPETING_SESSION.variant(
     "{program} also speaks BGP, and a router accepts one session per address",
     "if both use one router, set sourceAddress to a second address of the node",
-    "an address suits only one node, so each needs its own BGPPeer with nodeSelectors",
+    "a source address belongs to one node, so each node needs its own BGPPeer with nodeSelectors",
     severity=Severity.WARNING,
 )
 
@@ -176,7 +184,7 @@ NO_GRACEFUL_RESTART = Entry(
     "{why} ({router})",
     ("enable graceful restart for the nodes on the router",),
     meaning="The BGPPeer asks for graceful restart, and the router does not offer it.",
-    remedy="Enable it on the router.",
+    remedy="Enable graceful restart on the router.",
 )
 
 FAMILY_NOT_CONFIGURED = Entry(
@@ -186,7 +194,7 @@ FAMILY_NOT_CONFIGURED = Entry(
     "{why}",
     (
         Run(
-            "this restarts the sessions with that router, which loses their routes meanwhile",
+            "this restarts the sessions with that router, which loses their routes in the meantime",
             otherwise="add a BGPPeer with the router's address of that family",
         ),
     ),
@@ -210,9 +218,9 @@ CONFLICTING = Entry(
     Severity.ERROR,
     (Kind.SERVICE,),
     "the BGPAdvertisements {names:qsome} give it different values of localPref or asPathPrepend",
-    (ByHand("make them agree"),),
+    (ByHand("set the same values in these BGPAdvertisements"),),
     meaning="Advertisements give one route different values of `localPref` or `asPathPrepend`.",
-    remedy="Make them agree.",
+    remedy="Set the same values in these advertisements.",
 )
 
 SUMMARY_WITH_LOCAL = Entry(
@@ -220,11 +228,14 @@ SUMMARY_WITH_LOCAL = Entry(
     Severity.WARNING,
     (Kind.SERVICE,),
     (
-        "its policy is Local, and {node} draws its requests without having a Pod of it: by "
-        "aggregationLength it announces the summary {prefix} to {router}, for {other}"
+        "its policy is Local, and {node} receives its requests but runs none of its Pods: because "
+        "of aggregationLength, that node announces the summary {prefix} to {router}, for {other}"
     ),
     (
-        "give that router host routes too, by a BGPAdvertisement without aggregationLength",
+        (
+            "announce host routes to that router too, with a BGPAdvertisement without "
+            "aggregationLength"
+        ),
         Offer(),
     ),
     meaning=(

@@ -13,7 +13,7 @@ POD_SECURITY = Entry(
     Severity.ERROR,
     (),
     "namespace {namespace:q} enforces Pod Security {level:q}, which rejects speakers",
-    (Run("this admits privileged Pods to that namespace, as the speakers need"),),
+    (Run("this allows privileged Pods in that namespace, which the speakers need"),),
     meaning=("The namespace's Pod Security level forbids the speakers' Pods."),
     remedy="Label the namespace `pod-security.kubernetes.io/enforce=privileged`.",
 )
@@ -37,7 +37,7 @@ SERVICE_LB = Entry(
     "ServiceLB of k3s also serves LoadBalancer Services",
     ("start every k3s server with --disable=servicelb" + _BY_CLASS,),
     meaning="ServiceLB, kube-vip or another program also serves Services.",
-    remedy="Switch it off, or [use classes](two-load-balancers.md).",
+    remedy="Turn the other load balancer off, or [use classes](two-load-balancers.md).",
 )
 KUBE_VIP = SERVICE_LB.variant(
     "kube-vip also serves LoadBalancer Services",
@@ -45,7 +45,7 @@ KUBE_VIP = SERVICE_LB.variant(
 )
 FOREIGN_ADDRESSES = SERVICE_LB.variant(
     "another load balancer gave an address to {service:some}",
-    "switch it off" + _BY_CLASS,
+    "turn the other load balancer off" + _BY_CLASS,
     severity=Severity.WARNING,
     concerns=(Kind.SERVICE,),
 )
@@ -58,7 +58,7 @@ LEFT_REQUEST = Entry(
     (Offer(),),
     meaning="A Service requests its address in a [former load balancer's](switching.md) "
     "annotation.",
-    remedy="Write `metallb.io/loadBalancerIPs`, or reserve the address.",
+    remedy="Request the address in `metallb.io/loadBalancerIPs`, or reserve it.",
 )
 LEFT_REQUEST_UNMET = replace(LEFT_REQUEST, impairs=True)
 LEFT_DYNAMIC_REQUEST = LEFT_REQUEST.variant(
@@ -89,5 +89,5 @@ LEFT_FINALIZER = Entry(
     "remove the finalizer {finalizer} of a former load balancer, or {service} cannot be deleted",
     (Run(Harmless("its load balancer is gone")),),
     meaning="A Service has another load balancer's finalizer, which FerroLB never removes.",
-    remedy="Remove it once that load balancer is off.",
+    remedy="Remove the finalizer once that load balancer is turned off.",
 )

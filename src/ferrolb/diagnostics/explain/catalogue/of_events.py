@@ -16,7 +16,10 @@ STATUS_OVERWRITTEN = Entry(
     (Kind.SERVICE,),
     "{message}",
     (
-        ("give the Service to one load balancer by loadBalancerClass, or switch the other off"),
+        (
+            "assign the Service to one load balancer with loadBalancerClass, or turn the "
+            "other load balancer off"
+        ),
         Look(),
     ),
     meaning="Another program writes the Service's status or its pool annotation too.",
@@ -59,7 +62,7 @@ ANNOUNCE_FAILED = Entry(
     (Kind.SERVICE,),
     _DATED,
     _DESCRIBE,
-    meaning="The elected node lacks the advertisement's interfaces.",
+    meaning="The elected node does not have the interfaces that the advertisement names.",
     remedy="Correct `interfaces`.",
 )
 
@@ -78,7 +81,7 @@ ONE_SUBNET = Entry(
     (Kind.SERVICE,),
     _DATED,
     meaning="The announcing node has two interfaces in one subnet.",
-    remedy="Name one in the L2Advertisement.",
+    remedy="Name one of the interfaces in the L2Advertisement.",
 )
 
 ADDRESS_REPLACED = Entry(
@@ -95,8 +98,8 @@ DUPLICATE_ADDRESS = Entry(
     Severity.OK,
     (Kind.SERVICE,),
     _DATED,
-    meaning="The status had another Service's address, which was removed.",
-    remedy="Check for a restored backup, or another writer.",
+    meaning="The Service's status had the address of another Service, so the address was removed.",
+    remedy="Check whether a backup was restored, or another program writes the status.",
 )
 
 ADDRESS_IN_USE = Entry(
@@ -140,7 +143,7 @@ NO_SECOND_ADDRESS = Entry(
     Severity.WARNING,
     (Kind.SERVICE,),
     "{message}",
-    ("add addresses of the other family to its pool, or remove the obstacle that is named",),
+    ("add addresses of the other family to its pool, or fix the cause that the message names",),
     meaning="A Service that prefers dual stack has only one address.",
     remedy="Add addresses of the other family to its pool.",
 )
@@ -151,7 +154,7 @@ ADDRESSES_MISSING = Entry(
     (Kind.SERVICE,),
     "{message}",
     meaning="A Service has fewer addresses than it asks for.",
-    remedy="Follow the advice of `explain`, or ask for fewer.",
+    remedy="Follow the advice of `explain`, or request fewer addresses.",
 )
 
 MAINTENANCE_UNCLEAR = Entry(
@@ -169,7 +172,7 @@ ADDRESSES_KEPT = Entry(
     (Kind.NODE,),
     _DATED,
     meaning="A node in maintenance keeps addresses that no other node may take.",
-    remedy="Make another node eligible.",
+    remedy="Allow another node to announce the addresses.",
 )
 
 PROXY_NOT_HEALTHY = Entry(
@@ -196,7 +199,8 @@ OTHER_WARNING = Entry(
     (Kind.SERVICE,),
     "{reason}: " + _DATED,
     meaning=(
-        "Another Warning event about the Service, or about its pool, advertisements or BGPPeers."
+        "The Service, or its pool, advertisements or BGPPeers, has a Warning event that no other "
+        "code covers."
     ),
     remedy="Follow the message, unless it is outdated.",
 )

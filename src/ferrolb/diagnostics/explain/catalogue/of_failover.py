@@ -9,8 +9,11 @@ ENDPOINT_ON_SILENT_NODE = Entry(
     "endpointOnSilentNode",
     Severity.ERROR,
     (Kind.SERVICE,),
-    "a ready endpoint of {service:some} is on the silent node {nodes:some}: new connections that "
-    "are sent there fail, until Kubernetes marks the Node about 50 s after its death",
+    (
+        "a ready endpoint of {service:some} is on the silent node {nodes:some}: new connections "
+        "that are sent there fail, until Kubernetes marks the Node as not ready, about 50 s after "
+        "it stopped responding"
+    ),
     (
         "check the power and network of {nodes:some}",
         "to shorten such outages, use externalTrafficPolicy: Local, or --drop-dead-endpoints",
@@ -27,7 +30,9 @@ NEEDLESS_FAILOVER = Entry(
     "{node} was silent for {silent_s} s at {time}, longer than its failover time of "
     "{failover_s} s: its addresses moved needlessly, which broke connections",
     (Offer(),),
-    meaning="In the last hour, a node returned within 10 s of falling silent, without a restart.",
+    meaning=(
+        "In the last hour, a node stopped responding and came back within 10 s, without a restart."
+    ),
     remedy="If such pauses are normal, raise [the failover time](failover.md#when-a-node-dies).",
     always_advises=True,
 )
@@ -38,7 +43,7 @@ POD_ANNOTATION_IGNORED = Entry(
     (Kind.NODE,),
     "{why}",
     ("correct or remove it in the Pod template of the speakers",),
-    meaning="An annotation of a speaker's Pod is invalid, unknown, or overruled by a flag.",
+    meaning="An annotation of a speaker's Pod is invalid, unknown, or overridden by a flag.",
     remedy="Correct or remove [the annotation](openshift.md#settings).",
 )
 
@@ -46,11 +51,16 @@ MAY_NOT_MARK_PODS = Entry(
     "mayNotMarkPods",
     Severity.WARNING,
     (Kind.SERVICE,),
-    "dead endpoints of {service:some} would not be dropped: the controller lacks a RoleBinding in "
-    "the namespace {namespace}",
+    (
+        "dead endpoints of {service:some} would not be dropped: the controller does not have a "
+        "RoleBinding in the namespace {namespace}"
+    ),
     (Run(Harmless("the Service asks for it")),),
-    meaning="A Service asks for `--drop-dead-endpoints`, but the controller has no rights there.",
-    remedy="[Grant them](dead-endpoints.md#turn-it-on) in the Service's namespace.",
+    meaning=(
+        "A Service asks for `--drop-dead-endpoints`, but the controller has no permissions in the "
+        "Service's namespace."
+    ),
+    remedy="[Grant the permissions](dead-endpoints.md#turn-it-on) in that namespace.",
     always_advises=True,
 )
 
@@ -60,8 +70,12 @@ DROPPING_IS_OFF = Entry(
     (Kind.SERVICE,),
     "the label ferrolb.io/drop-dead-endpoints of {service:some} has no effect: {why}",
     ("set --drop-dead-endpoints on controllers and speakers, and the label to true",),
-    meaning="A Service has the label `ferrolb.io/drop-dead-endpoints`, but nothing acts on it.",
-    remedy="[Turn the feature on](dead-endpoints.md#turn-it-on) for both programs.",
+    meaning=(
+        "A Service has the label `ferrolb.io/drop-dead-endpoints`, but the label has no effect."
+    ),
+    remedy=(
+        "[Turn the feature on](dead-endpoints.md#turn-it-on) for the controller and the speakers."
+    ),
 )
 
 SINGLE_CONTROLLER = Entry(
@@ -70,14 +84,19 @@ SINGLE_CONTROLLER = Entry(
     (Kind.SERVICE,),
     "dead endpoints would not be dropped if {host} dies: no other node has a controller",
     ("run two controllers on different nodes",),
-    meaning="With `--drop-dead-endpoints`, a controller must outlive the node.",
+    meaning=(
+        "`--drop-dead-endpoints` needs a controller that keeps running when a node dies, but only "
+        "one node has a controller."
+    ),
     remedy="Run [two controllers](high-availability.md).",
 )
 
 SINGLE_CONTROLLER_OF_OPERATOR = SINGLE_CONTROLLER.variant(
     SINGLE_CONTROLLER.text,
-    "the operator runs only one: with controllerNodeSelector in the MetalLB object, "
-    "keep it on a node without Pods of {service:some}",
+    (
+        "the operator runs only one controller: use controllerNodeSelector in the MetalLB object "
+        "to keep it on a node without Pods of {service:some}"
+    ),
 )
 
 NODE_NOT_WATCHED = Entry(
@@ -85,9 +104,14 @@ NODE_NOT_WATCHED = Entry(
     Severity.WARNING,
     (Kind.SERVICE,),
     "dead endpoints on {hosts:some} would not be dropped: no speaker runs there",
-    ("run a speaker on each node with Pods of {service:some}; nodeSelectors limit who announces",),
+    (
+        (
+            "run a speaker on each node with Pods of {service:some}. To limit which nodes "
+            "announce, use nodeSelectors"
+        ),
+    ),
     meaning="`--drop-dead-endpoints` covers only nodes with a speaker.",
-    remedy="Run speakers there too, or move the Pods.",
+    remedy="Run speakers on the other nodes too, or move the Pods.",
 )
 
 POD_STAYS_MARKED = Entry(
@@ -97,7 +121,10 @@ POD_STAYS_MARKED = Entry(
     "the Pod {pod} gets no traffic: FerroLB marked it as not ready while {host} was silent, and "
     "the kubelet has not undone that",
     (Run("this replaces the Pod"), "or restart the kubelet of {host}"),
-    meaning="A node is back, but a Pod still has the mark of `--drop-dead-endpoints`.",
+    meaning=(
+        "A node is back, but one of its Pods is still marked as not ready by "
+        "`--drop-dead-endpoints`."
+    ),
     remedy="Delete the Pod, or restart the node's kubelet.",
     impairs=True,
 )

@@ -22,11 +22,11 @@ EXCLUDED = Entry(
     (Kind.NODE,),
     "the exclude label {label} is set",
     (
-        Run("this lets load balancers send traffic to a node that was kept free of it"),
+        Run("this lets load balancers send traffic to a node that was excluded from it"),
         _IGNORE_LABEL,
     ),
     meaning="The node has the label `node.kubernetes.io/exclude-from-external-load-balancers`.",
-    remedy="Remove it from at least two nodes, or use `--ignore-exclude-lb`.",
+    remedy="Remove the label from at least two nodes, or use `--ignore-exclude-lb`.",
 )
 ALL_EXCLUDED = EXCLUDED.variant(
     EXCLUDED.text, Run(Harmless("no other node announces the pools of these nodes")), _IGNORE_LABEL
@@ -57,7 +57,7 @@ _BY_HAND: Final = ByHand("correct the nodeSelectors")
 ADD_NODE: Final = Run("this adds a node that the nodeSelectors leave out", _BY_HAND)
 ADD_ALL_NODES: Final = (
     Offer(_BY_HAND),
-    "or label the nodes that were meant, at least two",
+    "or add the label to the nodes that should announce, at least two",
 )
 
 NOT_SELECTED = Entry(
@@ -77,7 +77,7 @@ NO_LOCAL_ENDPOINT = Entry(
     "noLocalEndpoints",
     Severity.ERROR,
     (Kind.SERVICE, Kind.NODE),
-    "no ready Pod of the Service is there",
+    "no ready Pod of the Service runs there",
     ("run a Pod of the Service on a node that may announce",),
     meaning="With `externalTrafficPolicy: Local`, only a node with a ready Pod announces.",
     remedy="Run Pods on nodes that may announce.",
@@ -105,7 +105,10 @@ IN_MAINTENANCE = Entry(
     (Kind.NODE,),
     "the node is in maintenance",
     meaning="The node is in [maintenance](failover.md), so it announces no routes.",
-    remedy="Remove its annotation. With `--cordon-is-maintenance`, uncordon it.",
+    remedy=(
+        "Remove the node's maintenance annotation. With `--cordon-is-maintenance`, uncordon the "
+        "node."
+    ),
 )
 
 STARTING = Entry(
@@ -136,7 +139,7 @@ NOT_SERVING = Entry(
     "node {node} does not serve: {symptom}",
     ("on {node}, {cure}",),
     meaning="The [forwarding check](forwarding.md) has found a node that does not serve.",
-    remedy="Repair what the finding names.",
+    remedy="Fix the cause that the finding names.",
 )
 NOT_SERVING_YET = NOT_SERVING.variant(
     "node {node} has just started, and does not serve: probes fail through it, "
@@ -145,7 +148,10 @@ NOT_SERVING_YET = NOT_SERVING.variant(
 )
 MOST_NOT_SERVING = NOT_SERVING.variant(
     "node {node} does not serve: {symptom}. Nothing moves, because most nodes fail: {common}",
-    "look for one cause: the Pods' nodes, a NetworkPolicy, or a setting that these nodes share",
+    (
+        "look for a common cause: the nodes of the Pods, a NetworkPolicy, or a setting that these "
+        "nodes share"
+    ),
     *NOT_SERVING.do,
 )
 
@@ -154,7 +160,7 @@ RECOVERING = Entry(
     Severity.WARNING,
     (Kind.NODE,),
     "node {node} serves again, but other nodes are preferred for a while",
-    meaning="A node passes the forwarding check again, but has not done so for long.",
+    meaning="A node passes the forwarding check again, but it has recovered only recently.",
     remedy="Wait [a minute or more](forwarding.md#when-the-node-is-repaired).",
 )
 
@@ -174,7 +180,7 @@ NOT_ANNOUNCED_YET = Entry(
     (Kind.NODE,),
     "the elected node {node} does not report that it announces it",
     (Look(), "if this lasts, read the log of the speaker on {node}"),
-    meaning="The expected node has not reported announcing the address.",
+    meaning="The elected node has not reported that it announces the address.",
     remedy="If this lasts, read the speaker's log.",
     wants_logs=True,
 )
@@ -200,7 +206,7 @@ CONNECTIONS_NOT_KEPT = Entry(
     Severity.WARNING,
     (Kind.NODE,),
     "open connections break when addresses move: {obstacle}",
-    ("remove the obstacle, or do without --keep-connections",),
+    ("remove that cause, or turn off --keep-connections",),
     meaning="Some moves would break connections despite `--keep-connections`.",
     remedy="See [where it does not work](connections.md#where-it-does-not-work).",
 )
@@ -209,13 +215,19 @@ SPEAKER_LACKS_API = Entry(
     "speakerLacksAPI",
     Severity.WARNING,
     (Kind.NODE,),
-    "the speaker on {node:some} cannot reach the API server, so it follows no change",
+    "the speaker on {node:some} cannot reach the API server, so it does not see any changes",
     (
-        "read its log, and check its credentials and the way from its node to the API server",
-        "do not restart it while that way is broken: it needs the API server to start",
+        (
+            "read its log, and check its credentials and the connection from its node to the API "
+            "server"
+        ),
+        (
+            "do not restart the speaker while that connection is broken: it needs the API server "
+            "to start"
+        ),
     ),
     meaning=(
         "A speaker cannot reach the API server. For `status` and `preflight` this is an error."
     ),
-    remedy="Check its credentials, and the node's connection to the API server.",
+    remedy="Check the speaker's credentials, and the node's connection to the API server.",
 )

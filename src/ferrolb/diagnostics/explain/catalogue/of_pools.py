@@ -33,24 +33,31 @@ NO_FREE_ADDRESS = Entry(
     "noFreeAddress",
     Severity.ERROR,
     (Kind.POOL,),
-    "pool {pool:q} is full, and no other pool is for it",
+    "pool {pool:q} is full, and no other pool is available to it",
     _ADD_ADDRESSES,
     meaning="Every pool that the Service may use is full.",
     remedy="Add addresses, or request another pool.",
 )
 REQUESTED_POOL_FULL = NO_FREE_ADDRESS.variant(
-    "pool {pool:q} is full, and it asks for that pool", *_ADD_ADDRESSES
+    "pool {pool:q} is full, and the Service asks for that pool", *_ADD_ADDRESSES
 )
-NONE_LEFT = NO_FREE_ADDRESS.variant("pool {pool:q} has none left for it: {why}", *_ADD_ADDRESSES)
+NONE_LEFT = NO_FREE_ADDRESS.variant(
+    "pool {pool:q} has no address left for it: {why}", *_ADD_ADDRESSES
+)
 NOT_SHARED = NO_FREE_ADDRESS.variant(
     "in pool {pool:q}, {why}",
-    "let the Services share: the same key, different ports, and compatible traffic policies",
+    (
+        "let the Services share an address: give them the same sharing key, different ports, and "
+        "compatible traffic policies"
+    ),
     *_ADD_ADDRESSES,
 )
 NOT_SHARED_ACROSS_PODS = NOT_SHARED.variant(NOT_SHARED.text, *_ADD_ADDRESSES)
 FULL_BESIDE_SAME_PODS = NO_FREE_ADDRESS.variant(
-    "pool {pool:q} is full, and a Service with the same Pods could share its address, with a "
-    "common key in allow-shared-ip",
+    (
+        "pool {pool:q} is full, and a Service with the same Pods could share its address if both "
+        "had a common key in allow-shared-ip"
+    ),
     *_ADD_ADDRESSES,
 )
 ALL_EXCLUDED = NO_FREE_ADDRESS.variant(
@@ -86,9 +93,9 @@ NOT_AUTO_ASSIGN = Entry(
     "notAutoAssign",
     Severity.ERROR,
     (Kind.POOL,),
-    "there are only pools with autoAssign: false, and it names none",
+    "there are only pools with autoAssign: false, and the Service does not name one",
     (Offer(), ByHand("{or}set autoAssign")),
-    meaning="The pools are only for Services that name them.",
+    meaning="The pools have `autoAssign: false`, so a Service must request one by name.",
     remedy="Set `metallb.io/address-pool`.",
 )
 
@@ -96,9 +103,9 @@ NO_ADDRESS_OF_FAMILY = Entry(
     "noAddressOfFamily",
     Severity.ERROR,
     (Kind.POOL,),
-    "pool {pool:q} lacks addresses of an IP family that it needs ({families})",
+    "pool {pool:q} does not have addresses of an IP family that the Service needs ({families})",
     _ADD_ADDRESSES,
-    meaning="The pool lacks an IP family that the Service needs.",
+    meaning="The pool does not have addresses of an IP family that the Service needs.",
     remedy="Add addresses of that family.",
 )
 NO_DUAL_STACK_POOL = NO_ADDRESS_OF_FAMILY.variant(
@@ -124,7 +131,7 @@ RESERVED_FOR_MISSING = RESERVED.variant(
     *_OPEN_POOL,
 )
 RESERVED_FOR_LABELS = RESERVED.variant(
-    "pool {pool:q} wants a label that the Service lacks: {selectors:qsome}",
+    "pool {pool:q} requires a label that the Service does not have: {selectors:qsome}",
     Offer(),
     ByHand("{or}change the serviceSelectors"),
 )
@@ -137,7 +144,7 @@ POOL_RETIRED = Entry(
     (Kind.POOL,),
     "{why}",
     _BY_RULE,
-    meaning="The pool has `ferrolb.io/retired`, and assigns nothing new.",
+    meaning="The pool has the annotation `ferrolb.io/retired`, so it assigns no new addresses.",
     remedy="Use another pool, or remove the annotation.",
 )
 
@@ -157,7 +164,7 @@ CLASS_NOT_ADMITTED = Entry(
     (Kind.POOL,),
     "{why}",
     _BY_RULE,
-    meaning="`ferrolb.io/classes` of the pool lacks the Service's class.",
+    meaning="The pool's annotation `ferrolb.io/classes` does not list the Service's class.",
     remedy="Use another pool, or add the class.",
 )
 
@@ -167,7 +174,7 @@ RULE_UNREADABLE = Entry(
     (Kind.POOL,),
     "{why}",
     (ByHand("correct the annotation"),),
-    meaning="The pool assigns nothing new, because an annotation is invalid.",
+    meaning="The pool assigns no new addresses, because one of its annotations is invalid.",
     remedy="Correct it.",
 )
 
@@ -176,18 +183,18 @@ NOTHING_TO_ASSIGN = Entry(
     Severity.WARNING,
     (Kind.POOL,),
     "ferrolb.io/exclude covers all IPv{version} addresses of pool {pool:q}",
-    (ByHand("correct the annotation; ferrolb.io/retired closes a pool on purpose"),),
+    (ByHand("correct the annotation. To close a pool on purpose, use ferrolb.io/retired"),),
     meaning="`ferrolb.io/exclude` covers all the pool's IPv4 or IPv6 addresses.",
-    remedy="Correct it: `192.0.2.1/24` means the whole subnet.",
+    remedy="Correct the annotation. Note that `192.0.2.1/24` means the whole subnet.",
 )
 
 RULE_BROKEN = Entry(
     "ruleBroken",
     Severity.OK,
     (Kind.POOL, Kind.SERVICE),
-    "by {rule} of pool {pool:q}, {text}",
+    "according to {rule} of pool {pool:q}, {text}",
     meaning="A Service keeps an address that the pool's current rules forbid.",
-    remedy="Move it to another address, or change the rule.",
+    remedy="Move the Service to another address, or change the rule.",
 )
 
 NAMESPACE_NOT_FOUND = Entry(
@@ -218,9 +225,14 @@ NODE_IN_POOL = Entry(
     Severity.WARNING,
     (Kind.POOL,),
     "pool {pool:q} contains addresses of nodes: {addresses:some}",
-    (ByHand("leave only unused addresses, or list these in ferrolb.io/exclude"),),
+    (
+        ByHand(
+            "keep only unused addresses in the pool, or list the addresses of the nodes in "
+            "ferrolb.io/exclude"
+        ),
+    ),
     meaning="A pool contains a node's address.",
-    remedy="Take it out of the pool, or list it in `ferrolb.io/exclude`.",
+    remedy="Remove the address from the pool, or list it in `ferrolb.io/exclude`.",
 )
 
 API_SERVER_IN_POOL = Entry(
@@ -228,9 +240,9 @@ API_SERVER_IN_POOL = Entry(
     Severity.WARNING,
     (Kind.POOL,),
     "pool {pool:q} contains the API server's address {ip}",
-    (ByHand("take it out of the pool, or list it in ferrolb.io/exclude"),),
+    (ByHand("remove the address from the pool, or list it in ferrolb.io/exclude"),),
     meaning="A pool contains the API server's IP from your kubeconfig.",
-    remedy="Take it out of the pool, or list it in `ferrolb.io/exclude`.",
+    remedy="Remove the address from the pool, or list it in `ferrolb.io/exclude`.",
 )
 
 INVALID = Entry(
@@ -240,7 +252,8 @@ INVALID = Entry(
     "{ref.kind} {ref.name:q} is invalid: {why}",
     (ByHand("correct {path}"),),
     meaning=(
-        "An advertisement, a BGPPeer or another object has an error, or a program cannot apply it."
+        "An advertisement, a BGPPeer or another object has an error, or the controller or a "
+        "speaker cannot apply it."
     ),
     remedy="Correct the named field.",
 )
@@ -276,7 +289,7 @@ REMARK = Entry(
     (Kind.OBJECT,),
     "{ref.kind} {ref.name:q}: {message}",
     meaning="An object is valid, but a part of it has no effect or is unusual.",
-    remedy="Correct it, unless it is intended.",
+    remedy="Correct the object, unless this is intended.",
 )
 
 WRONG_NAMESPACE = Entry(
@@ -289,7 +302,7 @@ WRONG_NAMESPACE = Entry(
     ),
     (Offer(), "then delete the unused objects in {ref.namespace}"),
     meaning="An object is in a namespace that no installation reads.",
-    remedy="Create it in the installation's namespace.",
+    remedy="Create the object in the installation's namespace.",
 )
 
 NO_ADVERTISEMENT = Entry(
@@ -314,12 +327,12 @@ SERVICE_NOT_SELECTED = Entry(
     Severity.ERROR,
     (Kind.SERVICE,),
     (
-        "the serviceSelectors of {ref.kind} {ref.name:q} want a label that the Service lacks: "
-        "{selectors:qsome}"
+        "the serviceSelectors of {ref.kind} {ref.name:q} require a label that the Service does "
+        "not have: {selectors:qsome}"
     ),
     (Offer(otherwise=ByHand("change the serviceSelectors")),),
     meaning="The pool's advertisements select other Services.",
-    remedy="Label the Service.",
+    remedy="Give the Service the labels that an advertisement selects.",
 )
 
 SHARED_WITH_SELECTOR = Entry(
@@ -332,7 +345,7 @@ SHARED_WITH_SELECTOR = Entry(
         Run("or let the advertisement apply to every Service of its pools"),
     ),
     meaning="An L2Advertisement with `serviceSelectors` does not announce shared addresses.",
-    remedy="Stop sharing, or remove the selectors.",
+    remedy="Stop sharing the address, or remove the selectors.",
 )
 
 NOT_ON_LAYER2 = Entry(
@@ -340,8 +353,8 @@ NOT_ON_LAYER2 = Entry(
     Severity.WARNING,
     (Kind.POOL,),
     (
-        "pool {pool:q} lies in the nodes' subnet {subnet} and has no L2Advertisement: hosts "
-        "of that subnet do not use the router, and get no answer"
+        "pool {pool:q} is in the nodes' subnet {subnet} and has no L2Advertisement: hosts in that "
+        "subnet do not use the router, so they get no answer"
     ),
     (Offer(),),
     meaning=(
@@ -355,7 +368,9 @@ UNIMPLEMENTED_FIELD = Entry(
     Severity.WARNING,
     (Kind.OBJECT,),
     "{ref.kind} {ref.name:q} sets {paths:qsome}, which FerroLB does not implement and ignores",
-    (ByHand("look for a newer FerroLB, or check that you can do without it"),),
-    meaning="An object has a field that FerroLB does not know, probably of a later MetalLB.",
-    remedy="Upgrade FerroLB, or do without the field.",
+    (ByHand("look for a newer FerroLB, or check that you do not need the field"),),
+    meaning=(
+        "An object has a field that FerroLB does not know. It probably comes from a later MetalLB."
+    ),
+    remedy="Upgrade FerroLB, or check that you do not need the field.",
 )

@@ -14,8 +14,10 @@ ASYMMETRIC = Entry(
         "route on {default:q}, where a firewall may drop them; ferrolb.io/reply-via changes that"
     ),
     (
-        "if clients are behind a router, annotate the L2Advertisement {layer2:q} with "
-        "ferrolb.io/reply-via=ROUTER/LENGTH, and grant NET_ADMIN by {grant}",
+        (
+            "if clients are behind a router, annotate the L2Advertisement {layer2:q} with "
+            "ferrolb.io/reply-via=ROUTER/LENGTH, and grant NET_ADMIN with {grant}"
+        ),
     ),
     meaning=(
         "An address is announced on an interface without the default route. That is "
@@ -47,7 +49,10 @@ LOCAL_OFF_BRIDGE = Entry(
         "In shared gateway mode, OVN-Kubernetes serves `externalTrafficPolicy: Local` only on its "
         "own bridge. Host-network Pods are exempt."
     ),
-    remedy="Use `Cluster`, or set [`routingViaHost`](replies.md#ovn-kubernetes).",
+    remedy=(
+        "Use `externalTrafficPolicy: Cluster`, or set "
+        "[`routingViaHost`](replies.md#ovn-kubernetes)."
+    ),
     impairs=True,
 )
 
@@ -56,7 +61,7 @@ NOT_ROUTED = Entry(
     Severity.WARNING,
     (Kind.OBJECT, Kind.NODE),
     "ferrolb.io/reply-via of {ref.kind} {ref.name:q} does not work: {obstacle}",
-    ("remove the obstacle, or the annotation",),
+    ("remove that cause, or remove the annotation",),
     meaning="A speaker cannot apply `ferrolb.io/reply-via`, so replies take the default route.",
     remedy="See [where it does not work](replies.md#where-it-does-not-work).",
     impairs=True,

@@ -20,7 +20,8 @@ _IN_NODE: Final = "the Pod network, the firewall or service proxy there, or a Ne
 _IN_POD: Final = "a wrong targetPort, a program that does not listen, or a NetworkPolicy"
 _IN_EITHER: Final = "the Pod network, a firewall on the nodes, targetPort, or a NetworkPolicy"
 _READ_PODS: Final = (
-    "no SYN to a Pod: the node drops it. No answer: run the same on {pod_nodes:some}"
+    "if no SYN goes to a Pod, the node drops it. "
+    "If the SYN gets no answer, run the same command on {pod_nodes:some}"
 )
 
 PROBES_UNANSWERED = Entry(
@@ -30,8 +31,8 @@ PROBES_UNANSWERED = Entry(
     "probes through {node:some} get no answer. Likely causes: " + _IN_EITHER,
     (_WATCH_PODS, _READ_PODS),
     meaning=(
-        "The [probes](forwarding.md) through an announcing node fail. Clients probably fail too, "
-        "unless a policy drops only the probes."
+        "The [probes](forwarding.md) through an announcing node fail. Clients' requests probably "
+        "fail too, unless a policy drops only the probes."
     ),
     remedy="Run `explain --connect` on a client. If that works, use `--ignore probesUnanswered`.",
 )
@@ -50,19 +51,22 @@ _FAILED: Final = "; from here {result}"
 
 NO_ROUTE = NOT_CONNECTED.variant(
     "this machine or a router has no route to it" + _FAILED,
-    "to see where the way ends, run here: traceroute -n {ip}",
+    "to see where the path ends, run here: traceroute -n {ip}",
     "a router that has a BGP session but no route may filter it: check its import policy",
     _ASK_ROUTER,
 )
 UNRESOLVED = NOT_CONNECTED.variant(
     "this machine gets no answer to {protocol}" + _FAILED,
     _WATCH_LINK,
-    "no request: check the VLAN and the switch. With an answer: look for port security or Wi-Fi",
+    (
+        "if you see no request, check the VLAN and the switch. If you see an answer, look for "
+        "port security or Wi-Fi"
+    ),
 )
 ROUTE_NOT_USED = NOT_CONNECTED.variant(
     "this machine asks for it by {protocol}, instead of using the route of a router" + _FAILED,
     "to see why, run here: ip route get {ip}",
-    "route it via the router, or add an L2Advertisement",
+    "route the address via the router, or add an L2Advertisement",
 )
 OTHER_MAC = NOT_CONNECTED.variant(
     "{protocol} leads this machine to {mac}, which is not {node:some}" + _FAILED,
@@ -73,10 +77,10 @@ LOST_WITH_PROBES = NOT_CONNECTED.variant("{probes}" + _FAILED, *PROBES_UNANSWERE
 REFUSED = NOT_CONNECTED.variant(
     "from here {result}. Either its Pods do not listen on targetPort, or a firewall rejects it",
     _WATCH_PODS,
-    "a reset from a Pod: correct targetPort, or make the program listen on all addresses",
+    "if a Pod sends a reset, correct targetPort, or make the program listen on all addresses",
 )
 INTERMITTENT = NOT_CONNECTED.variant(
-    "from here {result}. Likely causes: one of its Pods, the way to that Pod, or a rate limit",
+    "from here {result}. Likely causes: one of its Pods, the path to that Pod, or a rate limit",
     "list the endpoints, and connect to each from {node:some}",
     Look(),
 )
@@ -99,7 +103,8 @@ LOST_INSIDE = NOT_CONNECTED.variant(
     _WATCH_PODS,
 )
 _READ_CLIENT: Final = (
-    "no SYN: it is lost before the node. Only SYNs: in the node or Pod. A SYN-ACK: on the way back"
+    "if you see no SYN, it is lost before the node. If you see only SYNs, they are lost in the "
+    "node or Pod. If you see a SYN-ACK, it is lost on the way back"
 )
 LOST = NOT_CONNECTED.variant(NOT_CONNECTED.text, _WATCH_CLIENT, _READ_CLIENT)
 LOST_UNASKED = NOT_CONNECTED.variant(

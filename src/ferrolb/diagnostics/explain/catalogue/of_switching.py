@@ -10,20 +10,29 @@ CONFIGURATION_DELETED = Entry(
     "configurationDeleted",
     Severity.ERROR,
     (),
-    "{tool} also installs {objects:some}, and would delete what the other chart lacks",
+    "{tool} also installs {objects:some}, and would delete what the other chart does not have",
     (
-        "first give each the annotation {protection} where it is written, and apply that",
-        "afterwards, apply them apart from the chart",
+        (
+            "first add the annotation {protection} to each of these objects in its source, and "
+            "apply that change"
+        ),
+        "afterwards, apply these objects separately from the chart",
     ),
     meaning="Pools or other configuration may be deleted with the chart that is replaced.",
-    remedy="Annotate them to be kept. If they come from a source that stays, ignore this.",
+    remedy=(
+        "Annotate the objects so that they are kept. If they come from a source that is not "
+        "replaced, ignore this finding."
+    ),
 )
 
 FRR_K8S_DELETED = Entry(
     "frrK8sDeleted",
     Severity.ERROR,
     (),
-    "{tool} would delete frr-k8s, which FerroLB's chart lacks: routers would lose their routes",
+    (
+        "{tool} would delete frr-k8s, which FerroLB's chart does not include: routers would lose "
+        "their routes"
+    ),
     ("annotate all its objects with {protection}: see Keep frr-k8s in docs/migrating.md",),
     meaning="frr-k8s has routers, and would be deleted with MetalLB's chart.",
     remedy="[Keep it](migrating.md#keep-frr-k8s).",
@@ -48,12 +57,12 @@ LOCAL_PREF_CHANGES = Entry(
     (),
     (
         "without localPref, the iBGP routes of {names:qsome} would change their local preference "
-        "from {now} to {then}, as MetalLB's native mode sends 0: one node would draw all traffic "
-        "during the rollout, and routers may prefer other nodes after it"
+        "from {now} to {then}, as MetalLB's native mode sends 0: one node would receive all "
+        "traffic during the rollout, and routers may prefer other nodes after it"
     ),
     (Run(SWITCHING),),
     meaning="A route's local preference, MED or AS path would change.",
-    remedy="Set `localPref`. Do without the annotations that only FerroLB reads.",
+    remedy="Set `localPref`. Remove the annotations that only FerroLB reads.",
 )
 PREPEND_FIELD = LOCAL_PREF_CHANGES.variant(
     (

@@ -102,8 +102,8 @@ def unknown_pod_security(snapshot: Snapshot) -> str:
     if _enforced_level(snapshot) or snapshot.installation.speakers:
         return ""
     return (
-        "whether the cluster's default for Pod Security admits speakers; "
-        f"the label {ENFORCED_LEVEL}=privileged on their namespace does"
+        "whether the cluster's default for Pod Security admits speakers; the label "
+        f"{ENFORCED_LEVEL}=privileged on their namespace admits them"
     )
 
 

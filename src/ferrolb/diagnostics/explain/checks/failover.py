@@ -95,10 +95,10 @@ def _obstacles_to_dropping(decisions: Decisions) -> Iterator[Finding]:
 
 def _why_dropping_is_off(decisions: Decisions) -> str:
     if not _reporters(decisions):
-        return "the speakers lack --drop-dead-endpoints, or fast failover"
+        return "the speakers do not have --drop-dead-endpoints, or do not use fast failover"
     state = decisions.snapshot.state("controller")
     if state and DROPPING not in read_conditions(state):
-        return "the controller lacks --drop-dead-endpoints"
+        return "the controller does not have --drop-dead-endpoints"
     return ""
 
 

@@ -103,7 +103,7 @@ def _ineffective_annotations(
 def _with_grant(snapshot: Snapshot, obstacle: str) -> str:
     """Say how to grant `NET_ADMIN`, if that is the obstacle. Older speakers name the chart."""
     if obstacle.startswith(NO_NET_ADMIN):
-        return f"{NO_NET_ADMIN}; grant it by {net_admin_grant(snapshot)}"
+        return f"{NO_NET_ADMIN}; grant it with {net_admin_grant(snapshot)}"
     return obstacle
 
 

@@ -140,7 +140,7 @@ def test_counts():
         "outages explained": sum(bool(one.faults[0].code) for one in outages),
         "unknowable": sum(not one.faults[0].code for one in outages),
         "pasted": repaired[Repair.PASTED],
-        "pasted at a cost": repaired[Repair.AT_A_COST],
+        "pasted with a side effect": repaired[Repair.COMMENTED_OUT],
         "pairs": sum(one.error is None for one in PAIRS),
         "healthy": sum(one.error is None for one in SOUND + AS_INTENDED),
     }

@@ -18,7 +18,7 @@ class Repair(Enum):
     """What ends a fault."""
 
     PASTED = "the lines below `Do:`, unchanged"
-    AT_A_COST = "the commands that `Do:` has as comments"
+    COMMENTED_OUT = "the commands that `Do:` has as comments"
     CHOOSING = "the commands, which are comments while other tenants have BGPPeers too"
     BY_HAND = "undoing it"
 
@@ -355,7 +355,7 @@ def fault(name: str, code: str, edits: Mapping[str, Any] | None = None, **more: 
     return Fault(name=name, code=code, edits=edits or {}, **more)
 
 
-PASTED, AT_A_COST = Repair.PASTED, Repair.AT_A_COST
+PASTED, COMMENTED_OUT = Repair.PASTED, Repair.COMMENTED_OUT
 address = partial(fault, part=Part.ADDRESS, is_from_start=True)
 advertisement = partial(fault, part=Part.ADVERTISEMENT)
 session = partial(fault, part=Part.SESSION, given=BGP)
@@ -368,7 +368,7 @@ FAULTS: Final = (
         "the pool is full",
         "noFreeAddress",
         {"pool": spec(addresses=["$ip/32"]), "holder": {}, "spare": {}, "spare-ad": {}},
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address(
         "avoidBuggyIPs leaves no address",
@@ -376,26 +376,26 @@ FAULTS: Final = (
         {"pool": spec(addresses=["10.90.$number.0/32"], avoidBuggyIPs=True)},
     ),
     address(
-        "autoAssign is off", "notAutoAssign", {"pool": spec(autoAssign=False)}, repair=AT_A_COST
+        "autoAssign is off", "notAutoAssign", {"pool": spec(autoAssign=False)}, repair=COMMENTED_OUT
     ),
     address(
         "the pool wants a label",
         "pinnedElsewhere",
         {"pool": spec(serviceAllocation={"serviceSelectors": GOLD})},
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address(
         "the pool is for another namespace",
         "pinnedElsewhere",
         {"pool": spec(serviceAllocation={"namespaces": ["default"]})},
         given=(ON_REQUEST,),
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address(
         "the pool is for a misspelt namespace",
         "pinnedElsewhere",
         {"pool": spec(serviceAllocation={"namespaces": ["taem-$number"]})},
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address(
         "the annotation is misspelt",
@@ -416,13 +416,13 @@ FAULTS: Final = (
         "poolNotFound",
         {"service": meta(annotations={POOL: "taem-$number"})},
         given=(ON_REQUEST,),
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address(
         "the requested address is in no pool",
         "notInPool",
         {"service": spec(loadBalancerIP="10.90.$number.200")},
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address(
         "the requested address has a prefix length",
@@ -434,7 +434,7 @@ FAULTS: Final = (
         "another Service has the requested address",
         "addressInUse",
         {"holder": {}, "service": spec(loadBalancerIP="$ip")},
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address(
         "the sharing keys differ",
@@ -448,14 +448,14 @@ FAULTS: Final = (
         "portInUse",
         {"holder": spec(ports=[{"port": 80, "targetPort": 8080}])},
         given=(SHARED,),
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address(
         "only one Service of an address has policy Local",
         "sharingRefused",
         {"service": POLICY_LOCAL},
         given=(SHARED,),
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address(
         "the pool has no prefix length",
@@ -474,19 +474,19 @@ FAULTS: Final = (
         "the Service has another class",
         "otherClass",
         {"service": spec(loadBalancerClass="example.org/none")},
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address(
         "the Service has the type ClusterIP",
         "notLoadBalancer",
         {"service": spec(type="ClusterIP", allocateLoadBalancerNodePorts=None)},
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address(
         "dual stack is required of a pool without IPv6",
         "noAddressOfFamily",
         {"service": DUAL_STACK},
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     address("the pool has only IPv6", "noAddressOfFamily", {"pool": spec(addresses=["$ip6/128"])}),
     address(
@@ -541,7 +541,7 @@ FAULTS: Final = (
             **dict.fromkeys(("service", "holder"), meta(labels={"tier": "gold"})),
         },
         given=(SHARED,),
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     advertisement(
         "the advertisement names an interface that no node has",
@@ -569,7 +569,7 @@ FAULTS: Final = (
         "noLocalEndpoints",
         {"ad": spec(nodeSelectors=on("n1", "n2"))},
         given=(ONLY_N3,),
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     advertisement(
         "a pool in the nodes' subnet has only BGP",
@@ -650,7 +650,7 @@ FAULTS: Final = (
         "familyNotCarried",
         {"service": DUAL_STACK},
         is_from_start=True,
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     session(
         "the router has not activated IPv6",
@@ -671,7 +671,7 @@ FAULTS: Final = (
         "targetPort has a name that no Pod has",
         "noTargetPort",
         {"service": spec(ports=[{"port": 80, "targetPort": "www"}])},
-        repair=AT_A_COST,
+        repair=COMMENTED_OUT,
     ),
     pods(
         "a NetworkPolicy admits only other Pods",

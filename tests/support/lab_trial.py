@@ -137,7 +137,7 @@ class Trial:
         if fault.repair is Repair.BY_HAND:
             tenant.remove(fault)
             return
-        if fault.repair is Repair.AT_A_COST:
+        if fault.repair is Repair.COMMENTED_OUT:
             assert all(line.startswith("#") for line in do), do
         if fault.repair is not Repair.PASTED:
             do = [re.sub("^# (?=kubectl |printf )", "", line) for line in do]
@@ -146,7 +146,7 @@ class Trial:
         before, addresses = tenant.service()["spec"], tenant.addresses()
         with _COMMANDS:
             paste_lines(tenant.cluster, "\n".join(do))
-        if fault.repair is not Repair.AT_A_COST:
+        if fault.repair is not Repair.COMMENTED_OUT:
             after = tenant.service()["spec"]
             assert all(after.get(key) == before.get(key) for key in _PROMISED), do
             assert {*tenant.addresses()} >= {*addresses}, do

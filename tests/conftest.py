@@ -25,6 +25,14 @@ settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "fixed"))
 # Speakers have the same failover time on every host, as in labs.
 os.environ["FERROLB_DMI_DIR"] = "/nonexistent"
 
+# Shared modules whose failed assertions should show their values, as those of tests do.
+pytest.register_assert_rewrite(
+    "tests.integration.scripted_server",
+    "tests.lab.handovers",
+    "tests.property.allocation_machine",
+    "tests.unit.decisions.admission.judging",
+)
+
 pytest_plugins = [
     "tests.support.lab_fixtures",
     "tests.support.lab_report",

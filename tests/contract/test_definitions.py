@@ -7,7 +7,7 @@ from typing import Any
 import httpx2
 import pytest
 from tests.contract.reading import DEFINITIONS, assert_status, serve_definition
-from tests.contract.test_validation import thing_definition
+from tests.contract.things import thing_definition
 from tests.contract.waiting import wait_for
 from tests.contract.writing import (
     HOLD,

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 from tests.contract.reading import DEFINITIONS, assert_status, serve_definition
+from tests.contract.things import thing_definition
 from tests.contract.versions import by_version
 from tests.contract.waiting import wait_for
 from tests.contract.writing import (
@@ -31,27 +32,6 @@ SPECS = cases_of("thing_specs.json")
 SCHEMA = json.loads((FOLDER / "thing_schema.json").read_text(encoding="utf-8"))
 
 Mode = str | None
-
-
-def thing_definition(group: str, schema: Any) -> dict[str, Any]:
-    version = {
-        "name": "v1",
-        "served": True,
-        "storage": True,
-        "subresources": {"status": {}},
-        "schema": {"openAPIV3Schema": schema},
-    }
-    return {
-        "apiVersion": "apiextensions.k8s.io/v1",
-        "kind": "CustomResourceDefinition",
-        "metadata": {"name": f"things.{group}"},
-        "spec": {
-            "group": group,
-            "scope": "Namespaced",
-            "names": {"kind": "Thing", "plural": "things"},
-            "versions": [version],
-        },
-    }
 
 
 def served_things(api: ApiServer, schema: Any) -> Objects:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 import yaml
-from tests.integration.test_manifest import MANIFEST, PROGRAMS, workload
+from tests.integration.own_manifest import MANIFEST, PROGRAMS, workload
 from tests.support.api_server import Kind, wait_served
 from tests.support.cluster import Cluster, pool, running_cluster
 from tests.support.frr_k8s_cluster import DEFINITION

@@ -5,7 +5,7 @@ import re
 
 import pytest
 import yaml
-from tests.integration.test_manifest import MANIFEST
+from tests.integration.own_manifest import MANIFEST
 from tests.support.api_server import wait_served
 
 from ferrolb.model.crds import load_crds

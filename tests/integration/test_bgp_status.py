@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 from click.testing import CliRunner, Result
 from tests.fakes.bgp_router import router, until
-from tests.integration.test_native_bgp import ONE, TWO, WEB, knows, peer, speaker, told
+from tests.integration.bgp_speaker import ONE, TWO, WEB, knows, peer, speaker, told
 from tests.support.background import in_background
 
 from ferrolb.cli.bgp import command

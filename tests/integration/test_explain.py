@@ -2,10 +2,10 @@
 
 import json
 import socket
-from dataclasses import replace
 
 import pytest
 import yaml
+from tests.integration.users import as_user
 from tests.support.api_server import Kind
 from tests.support.cluster import advertisement, free_port, node, pool, running_cluster, service
 from tests.support.explaining import explain, paste, wait_explained
@@ -20,14 +20,6 @@ def cluster(tmp_path_factory):
     with running_cluster(tmp_path_factory.mktemp("explain"), "--rbac", kind=Kind.DEV) as up:
         up.apply(pool("lan", "192.0.2.1/32"), advertisement(), node())
         yield up
-
-
-def as_user(cluster, name):
-    config = yaml.safe_load(cluster.kubeconfig.read_text())
-    config["users"][0]["user"]["as"] = name
-    path = cluster.folder / f"as-{name.rpartition(':')[2]}"
-    path.write_text(yaml.safe_dump(config))
-    return replace(cluster, kubeconfig=path)
 
 
 @pytest.mark.rule("ASK-1")

@@ -5,7 +5,7 @@ import zipfile
 
 import pytest
 from click.testing import CliRunner
-from tests.integration.test_explain import as_user
+from tests.integration.users import as_user
 from tests.support.api_server import Kind
 from tests.support.cluster import advertisement, node, pool, running_cluster, service
 from tests.support.night import FAILOVER, line

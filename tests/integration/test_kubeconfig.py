@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 import yaml
-from tests.integration.test_api_responses import BODY, damaged, server  # noqa: F401
+from tests.integration.scripted_server import BODY, damaged, server  # noqa: F401
 from tests.support.repetitions import amount
-from tests.unit.cli.test_plan_limits import MERGES
+from tests.unit.cli.yaml_bombs import MERGES
 
 from ferrolb.platform import kube
 

@@ -1,17 +1,13 @@
 """`deploy/ferrolb.yaml` on a cluster without anything, and over a MetalLB that runs there."""
 
 from collections.abc import Iterator
-from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import pytest
 import yaml
+from tests.integration.own_manifest import MANIFEST, NAMESPACE, PROGRAMS, workload
 from tests.roles.metallb import metallb_manifests
 from tests.support.cluster import Cluster, pool, running_cluster
-
-MANIFEST: Final = Path(__file__).parent.parent.parent / "deploy" / "ferrolb.yaml"
-NAMESPACE: Final = "metallb-system"
-PROGRAMS: Final = {"controller": "deployment", "speaker": "daemonset"}
 
 
 @pytest.fixture
@@ -26,33 +22,6 @@ def install(cluster: Cluster) -> list[str]:
     """Do what the manual says; return what became of each object."""
     lines = cluster.kubectl("apply", "-f", str(MANIFEST)).splitlines()
     return [line.split()[-1] for line in lines]
-
-
-def workload(program: str) -> dict[str, Any]:
-    """Return a program as MetalLB's manifests have it since 0.13, as far as it matters here."""
-    labels = {"app": "metallb", "component": program}
-    container = {
-        "name": program,
-        "image": f"quay.io/metallb/{program}:v0.16.1",
-        "args": ["--port=7472", "--log-level=info"],
-        "ports": [{"name": "monitoring", "containerPort": 7472}],
-        "volumeMounts": [{"name": "cert", "mountPath": "/certs"}],
-    }
-    pod = {
-        "serviceAccountName": program,
-        "terminationGracePeriodSeconds": 0,
-        "containers": [container],
-        "volumes": [{"name": "cert", "secret": {"secretName": "metallb-webhook-cert"}}],
-    }
-    return {
-        "apiVersion": "apps/v1",
-        "kind": {"controller": "Deployment", "speaker": "DaemonSet"}[program],
-        "metadata": {"name": program, "namespace": NAMESPACE, "labels": labels},
-        "spec": {
-            "selector": {"matchLabels": labels},
-            "template": {"metadata": {"labels": labels}, "spec": pod},
-        },
-    }
 
 
 def programs(cluster: Cluster) -> dict[str, Any]:

@@ -3,19 +3,19 @@
 import asyncio
 import struct
 import time
-from collections.abc import Iterable
 from datetime import UTC, datetime
 from ipaddress import IPv4Address, ip_network
 
 import pytest
 from structlog.testing import capture_logs
 from tests.fakes.bgp_router import LOOPBACK, Router, router, until
+from tests.integration.bgp_speaker import DNS, ONE, TWO, WEB, knows, peer, speaker, told
 from tests.support.background import in_background
 from tests.support.bgp_table import message
 from tests.support.cluster import free_port
 
 from ferrolb.decisions.announce import session_id
-from ferrolb.model import BgpPeer, Community, DynamicAsn, NodeName, Route, ServiceKey
+from ferrolb.model import Community, DynamicAsn, NodeName, Route
 from ferrolb.platform.net.bgp import LINGER_S
 from ferrolb.protocols.bgp import MessageType
 from ferrolb.protocols.bgp.prefixes import encode_prefix
@@ -23,29 +23,7 @@ from ferrolb.speaker.bgp.native import NativeBgp
 from ferrolb.speaker.bgp.router import HOLD_TIME_S
 from ferrolb.speaker.facts.sessions import SessionObserver
 
-WEB, DNS = ServiceKey("default", "web"), ServiceKey("default", "dns")
-ONE, TWO = ip_network("2001:db8::1/128"), ip_network("2001:db8::2/128")
-
 pytestmark = pytest.mark.anyio
-
-
-def peer(name: str, to: Router, **fields) -> BgpPeer:
-    plain = {"my_asn": 64513, "peer_asn": 64512, "address": LOOPBACK, "connect_time_s": 1}
-    return BgpPeer(**{"name": name, "port": to.port, **plain, **fields})
-
-
-def speaker(*peers: BgpPeer, listen_port: int = 0) -> NativeBgp:
-    bgp = NativeBgp(node=NodeName("n1"), listen_port=listen_port)
-    bgp.set_peers(peers)
-    return bgp
-
-
-def told(*prefixes: object, to: Iterable[str] = ("a", "b"), **fields) -> dict:
-    return {name: tuple(Route(prefix=prefix, **fields) for prefix in prefixes) for name in to}
-
-
-def knows(one: Router, *prefixes) -> bool:
-    return one.table.keys() == {encode_prefix(prefix) for prefix in prefixes}
 
 
 async def test_a_removed_peer_is_forgotten_once_its_session_has_ended() -> None:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import httpx2
 import pytest
-from tests.integration.test_explain import as_user
+from tests.integration.users import as_user
 from tests.support.api_server import Kind
 from tests.support.cluster import (
     DEADLINE_S,

@@ -14,7 +14,7 @@ import sys
 import httpx2
 import pytest
 import yaml
-from tests.integration.test_explain import as_user
+from tests.integration.users import as_user
 from tests.support.api_server import Kind
 from tests.support.checking import ask
 from tests.support.cluster import DEADLINE_S, advertisement, node, pool, running_cluster, service

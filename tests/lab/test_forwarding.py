@@ -9,7 +9,7 @@ from ipaddress import ip_address
 from random import Random
 
 import pytest
-from tests.lab.test_handovers import beside
+from tests.lab.handovers import beside
 from tests.support.cluster import advertisement, pool, wait_until
 from tests.support.lab_forwarding import (
     NODES,

@@ -1,14 +1,13 @@
 """An address reaches a node that serves it, although a speaker does not hear, know or tell."""
 
-import os
 import subprocess
 import sys
 import time
 from contextlib import contextmanager
 from ipaddress import ip_address
-from pathlib import Path
 
 import pytest
+from tests.lab.handovers import beside, dropping, is_ready
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import FAILOVER_S, LabCluster, lab_options
 from tests.support.repetitions import IS_LONG
@@ -19,12 +18,10 @@ from ferrolb.speaker.members.node_checks import KUBELETS_S
 
 pytestmark = pytest.mark.rule("L1", "L2")
 
-ROOT = Path(__file__).parents[2]
 IP = "192.168.100.10"
 FIRST, SECOND, THIRD = NODES = elect(ip_address(IP), ("n1", "n2", "n3"), scores={})
 
 KUBELET = "import socket; port = socket.create_server(('', 10250)); print(flush=True); input()"
-OURS = f"{sys.executable} -m ferrolb speaker"
 
 mixed = pytest.mark.skipif(not IS_LONG, reason="needs other speakers; in the long profile")
 
@@ -44,10 +41,6 @@ def serving(folder, **options):
         yield up
 
 
-def is_ready(cluster, node):
-    return not cluster.lab.exec(node, ["curl", "-sf", "http://127.0.0.1:17472/readyz"]).returncode
-
-
 def add_pod(cluster, node):
     cluster.lab.add_pod(f"web-{node}", node, labels={"app": "web"})
 
@@ -64,16 +57,6 @@ def lose_api(cluster, node):
     cluster.lab.fault("api-stop", node)
     log = cluster.lab.folder / f"speaker-{node}.log"
     wait_until(f"{node} has noticed", lambda: "the API cannot be reached" in log.read_text())
-
-
-@contextmanager
-def dropping(cluster, node, match):
-    chain = f"chain input {{ type filter hook input priority 0; {match} drop; }}"
-    assert not cluster.lab.exec(node, ["nft", f"table inet host {{ {chain}; }}"]).returncode
-    try:
-        yield
-    finally:
-        cluster.lab.exec(node, ["nft", "delete table inet host"])
 
 
 @pytest.fixture(scope="class")
@@ -101,20 +84,6 @@ class TestAmongOurSpeakers:
             kubelet.communicate(b"\n")
         cluster.lab.fault("kill", FIRST)
         wait_served_by(cluster, THIRD)
-
-
-def beside(other, node, folder):
-    """Return the command that starts MetalLB's speaker, or that of a commit, on one node."""
-    if other != "MetalLB":
-        archive = subprocess.check_output(["git", "archive", other, "src"], cwd=ROOT)
-        subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-        theirs = f"env PYTHONPATH={folder}/src {OURS}"
-    elif programs := os.environ.get("FERROLB_METALLB_DIR"):
-        theirs = f"{programs}/speaker"
-    else:
-        pytest.skip("FERROLB_METALLB_DIR names no folder with MetalLB's speaker")
-    script = f'case "$*" in *--node-name={node}*) exec {theirs} "$@";; esac; exec {OURS} "$@"'
-    return "sh", "-c", script, "speaker"
 
 
 @mixed

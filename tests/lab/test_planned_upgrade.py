@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from ipaddress import ip_address
 
 import pytest
-from tests.lab.test_handovers import OURS, ROOT, is_ready
+from tests.lab.handovers import OURS, ROOT, is_ready
 from tests.nodes.releases import RELEASES
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import LabCluster, assert_kept, lab_options

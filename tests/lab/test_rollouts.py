@@ -3,7 +3,7 @@
 import time
 
 import pytest
-from tests.lab.test_handovers import dropping
+from tests.lab.handovers import dropping
 from tests.support.cluster import pool, wait_until, with_failback
 from tests.support.lab_forwarding import running, web
 

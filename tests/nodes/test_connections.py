@@ -8,10 +8,11 @@ import sys
 from contextlib import ExitStack
 
 import pytest
-from tests.nodes.conftest import IMAGE, PATIENCE, ROOT, restarts, running_nodes, wait_installed
+from tests.nodes.chart import CHART, PROGRAMS, VALUES, helm
+from tests.nodes.conftest import PATIENCE, ROOT, restarts, running_nodes, wait_installed
 from tests.nodes.traffic import CONNECTIONS, WEB, add_web_pods, serve_web, unbroken
 from tests.support.cluster import advertisement, wait_until
-from tests.support.installers import Helm, run
+from tests.support.installers import run
 
 from ferrolb.decisions.config import read_facts
 from ferrolb.sandbox.lab import ProxyMode
@@ -20,9 +21,6 @@ pytestmark = pytest.mark.alone
 
 SYSTEM = "-n=metallb-system"
 NODES = ("n1", "n2", "n3")
-CHART = IMAGE.with_name("ferrolb-chart")
-VALUES = {"fullnameOverride": "ferrolb"}
-PROGRAMS = ("deployment/ferrolb-controller", "daemonset/ferrolb-speaker")
 
 
 @pytest.fixture(scope="module")
@@ -49,12 +47,6 @@ def nodes(request, tmp_path_factory):
             asked = up.lab.exec(node, ["curl", "-sS", "http://127.0.0.1:10249/proxyMode"])
             assert asked.stdout == request.param
         yield up
-
-
-def helm(cluster, *arguments, values=None):
-    """Run Helm, and wait until only the Pods that it asks for run."""
-    Helm(kubeconfig=cluster.kubeconfig)(*arguments, values=values)
-    wait_installed(cluster, PROGRAMS)
 
 
 def configure(cluster, *, keeps_connections, policy="Cluster"):

@@ -1,8 +1,8 @@
 """`reply-via` and `answer-ping` on real nodes, in both modes of kube-proxy: `make test-replies`."""
 
 import pytest
+from tests.nodes.chart import CHART, VALUES, helm
 from tests.nodes.conftest import PATIENCE, running_nodes
-from tests.nodes.test_connections import CHART, VALUES, helm
 from tests.support.cluster import wait_until
 from tests.support.second_network import BOTH, PUBLIC, SecondNetwork, addresses, service_at
 

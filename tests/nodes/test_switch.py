@@ -14,7 +14,7 @@ from tests.nodes.conftest import IMAGE, PATIENCE, PROGRAMS, ROOT, TAG, running_n
 from tests.nodes.metallb_manifests import wait_webhooks
 from tests.nodes.real_metallb import VERSION, install_metallb, needs_metallb, write_metallb_images
 from tests.nodes.releases import ENTRYPOINT, image_of, write_image
-from tests.nodes.test_upgrades import add_service, addresses
+from tests.nodes.services import add_service, addresses
 from tests.nodes.traffic import asked_meanwhile, datagrams_meanwhile, serve_web
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.installers import run

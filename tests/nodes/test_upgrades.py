@@ -6,6 +6,7 @@ import pytest
 import yaml
 from tests.nodes.conftest import MANIFEST, PATIENCE, TAG, running_nodes, wait_installed
 from tests.nodes.releases import RELEASES, manifest_of, write_image
+from tests.nodes.services import add_service, addresses
 from tests.nodes.traffic import asked_meanwhile, serve_web, unbroken
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.repetitions import amount
@@ -30,22 +31,9 @@ def image(releases_folder, release):
     return write_image(releases_folder, release)
 
 
-def addresses(cluster):
-    return {
-        one["metadata"]["name"]: [entry["ip"] for entry in ingress]
-        for one in cluster.get("services")["items"]
-        if (ingress := one["status"]["loadBalancer"].get("ingress"))
-    }
-
-
 def running_tags(cluster):
     pods = cluster.get("pods", "-n=metallb-system")["items"]
     return {pod["spec"]["containers"][0]["image"].rpartition(":")[2] for pod in pods}
-
-
-def add_service(cluster, name):
-    cluster.apply(service(name))
-    wait_until(f"{name} has an address", lambda: cluster.address(name))
 
 
 @pytest.mark.parametrize("release", EARLIER)

@@ -2,7 +2,6 @@
 
 import asyncio
 
-import pytest
 from tests.programs.cluster import (
     ALL,
     AT_ONCE_S,
@@ -25,18 +24,10 @@ from tests.programs.objects import (
     service,
     spec,
 )
+from tests.programs.periods import period_s, times_of
 from tests.programs.sights import announcements
 
 from ferrolb.platform.net import KUBELET_PORT
-
-
-def period_s(times):
-    *_, before, last = sorted(set(times))
-    return pytest.approx(last - before, rel=0.1)
-
-
-def times_of(request, host):
-    return [at for at, made in host.api.requests if made == request]
 
 
 @in_virtual_time

@@ -42,7 +42,7 @@ from tests.programs.objects import (
     service,
     spec,
 )
-from tests.unit.protocols.gossip.test_settings import FILE
+from tests.unit.protocols.gossip.settings_file import FILE
 
 from ferrolb.platform.net import BgpSession
 from ferrolb.speaker.options import FailoverProfile

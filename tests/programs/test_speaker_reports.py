@@ -16,6 +16,7 @@ from tests.programs.cluster import (
     WARNING_S,
     in_virtual_time,
 )
+from tests.programs.dual_stack import DUAL_STACK, WITH_IPV6
 from tests.programs.objects import (
     BFD,
     BGP,
@@ -32,7 +33,6 @@ from tests.programs.objects import (
     NO_PROBES,
     PEER,
     PING,
-    POOL,
     REPLY_VIA,
     ROUTES,
     SECOND_IP,
@@ -68,8 +68,6 @@ SAMPLES_S = 2 * REPORT_S
 FAILOVER_S = 0.3
 DEATH_S = 16
 """The gossip declares a death within 8 s, and the report waits for up to 6 s more."""
-DUAL_STACK = spec(POOL, addresses=[f"{IP}/32", "fd00::5/128"]) | assigned(WEB, IP, "fd00::5")
-WITH_IPV6 = link("n1", "eth0", "10.0.9.1/16", "fd00::1/64")
 ETH1 = link("n1", "eth1", "10.1.0.1/24") | link("n2", "eth1", "10.1.0.2/24")
 
 

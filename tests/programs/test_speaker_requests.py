@@ -6,6 +6,7 @@ from tests.fakes import memory_platform
 from tests.fakes.memory_clients import Client
 from tests.fakes.memory_hosts import HOST
 from tests.programs.cluster import ONE_SPEAKER, SPEAKERS, in_virtual_time
+from tests.programs.dual_stack import DUAL_STACK, WITH_IPV6
 from tests.programs.objects import (
     BGP,
     FRR_K8S,
@@ -20,7 +21,6 @@ from tests.programs.objects import (
     pods,
     spec,
 )
-from tests.programs.test_speaker_reports import DUAL_STACK, WITH_IPV6
 from tests.programs.transcript import transcribed
 
 QUESTIONS = (

@@ -42,7 +42,7 @@ from tests.programs.objects import (
     service,
     spec,
 )
-from tests.programs.test_periods import period_s, times_of
+from tests.programs.periods import period_s, times_of
 
 from ferrolb.platform import clock
 from ferrolb.platform.kube import UnreachableError

@@ -6,15 +6,30 @@ Writes are lost, caches lag and the leader changes. The rules are judged from th
 from dataclasses import replace
 from typing import Any
 
+from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, multiple, rule
-from tests.property import test_allocation as base
-from tests.property.test_allocation import PREFER, REQUIRE, SINGLE, V4, V6, status
+from tests.property.allocation_machine import (
+    NAMES,
+    PORTS,
+    PREFER,
+    REQUIRE,
+    SINGLE,
+    V4,
+    V6,
+    Cluster,
+    may_share,
+    pool_addresses,
+    status,
+    statuses,
+)
 from tests.support.builders import make_pools
 from tests.support.pool_rules import ruled_pool, several
+from tests.support.repetitions import examples
 from tests.support.world import make_engine
 
 from ferrolb.decisions.assign import Engine
+from ferrolb.decisions.ipam import claim_of
 from ferrolb.model import NodeName, Pool, PoolSet, Service, ServiceKey
 
 SERVED = (None, "gold")
@@ -46,21 +61,21 @@ def pool_sets(draw: st.DrawFn) -> PoolSet:
 LISTS = ("10.0.0.1,10.0.0.2", "10.0.0.2,10.0.0.6,2001:db8::1", "10.0.0.3", "10.0.2.1,10.0.0.4")
 services = st.builds(
     several,
-    st.sampled_from(base.NAMES),
+    st.sampled_from(NAMES),
     count=st.sampled_from((None, None, None, 1, 2, 2, 3, 3, "x")),
     addresses=st.sampled_from((None,) * 12 + LISTS),
     external=st.sampled_from(("",) * 12 + LISTS),
     cluster_ips=st.sampled_from((V4, V4, V4, f"{V4},{V6}")),
     policy=st.sampled_from((PREFER, PREFER, SINGLE, REQUIRE)),
     sharing=st.sampled_from((None, None, "k")),
-    ports=st.lists(st.sampled_from(base.PORTS), unique=True, max_size=1),
+    ports=st.lists(st.sampled_from(PORTS), unique=True, max_size=1),
     pool=st.sampled_from((None, None, None, "a", "b")),
     lb_class=st.sampled_from((*SERVED, None, None, None, None, "other")),
     age=st.integers(0, 3),
 )
 
 
-class RuledCluster(base.Cluster):
+class RuledCluster(Cluster):
     def __init__(self) -> None:
         self.older: list[NodeName] = []
         self.probes = 0
@@ -71,14 +86,14 @@ class RuledCluster(base.Cluster):
         engine.set_older_speakers(self.older)
         return engine
 
-    @initialize(target=base.Cluster.keys, pools=pool_sets(), made=st.lists(services, max_size=6))
+    @initialize(target=Cluster.keys, pools=pool_sets(), made=st.lists(services, max_size=6))
     def start(self, pools: PoolSet, made: list[Service]) -> Any:
         self.set_pools(pools)
         for service in made:
             self.apply(service)
         return multiple(*self.services)
 
-    @rule(target=base.Cluster.keys, service=services)
+    @rule(target=Cluster.keys, service=services)
     def apply(self, service: Service) -> Any:
         if old := self.services.get(service.key):
             service = replace(service, load_balancer_class=old.load_balancer_class)
@@ -89,7 +104,7 @@ class RuledCluster(base.Cluster):
     def set_pools(self, pools: PoolSet) -> None:
         super().set_pools(pools)
 
-    @rule(key=base.Cluster.keys, texts=base.statuses)
+    @rule(key=Cluster.keys, texts=statuses)
     def foreign_write(self, key: ServiceKey, texts: list[str]) -> None:
         if self.services[key].load_balancer_class not in SERVED:
             super().foreign_write(key, texts)
@@ -120,7 +135,7 @@ class RuledCluster(base.Cluster):
         self.come_to_rest()
         assert all(set(had) <= set(self.services[key].ingress) for key, had in before.items())
 
-    @rule(key=base.Cluster.keys, count=st.integers(1, 4))
+    @rule(key=Cluster.keys, count=st.integers(1, 4))
     def only_the_count_changes(self, key: ServiceKey, count: int) -> None:
         self.come_to_rest()
         old = self.services[key]
@@ -165,10 +180,10 @@ class RuledCluster(base.Cluster):
         for key, other in self.services.items():
             common = (status(after) - status(before)) & status(other)
             if key != after.key and common and other.load_balancer_class in SERVED:
-                assert base.may_share(self.terms[after.key], self.terms[key]), (after, other)
+                assert may_share(self.terms[after.key], self.terms[key]), (after, other)
         if after.ingress:
             pool = self.pools.pools[after.allocated_from]
-            assert status(after) - status(before) <= set(base.pool_addresses(pool))
+            assert status(after) - status(before) <= set(pool_addresses(pool))
 
     def check_no_duplicates(self) -> None:
         ours = [one for one in self.services.values() if one.load_balancer_class in SERVED]
@@ -176,18 +191,16 @@ class RuledCluster(base.Cluster):
             assert len(status(one)) == len(one.ingress)
             for two in ours:
                 if one.key < two.key and status(one) & status(two):
-                    assert base.may_share(base.claim_of(one).terms, base.claim_of(two).terms)
+                    assert may_share(claim_of(one).terms, claim_of(two).terms)
         for name, usage in self.engine.usage().items():
             pool = self.pools.pools[name]
             shown = {
                 ip
                 for one in self.services.values()
-                for ip in status(one) & set(base.pool_addresses(pool))
+                for ip in status(one) & set(pool_addresses(pool))
                 if one in ours or pool.rules.announces(one.load_balancer_class, ip)
             }
-            left = {
-                ip for ip in base.pool_addresses(pool, 4) if not pool.rules.excludes(ip)
-            } - shown
+            left = {ip for ip in pool_addresses(pool, 4) if not pool.rules.excludes(ip)} - shown
             assert usage.assigned == len(shown)
             assert usage.available_ipv4 == (0 if pool.rules.is_closed else len(left))
 
@@ -204,7 +217,7 @@ def of_family(service: Service, version: int) -> list[object]:
 def free_for_team(pool: Pool, others: list[Service], used: set[object]) -> tuple[int, set[object]]:
     """Return how many IPv4 addresses a Service without class in `team` may get, and which."""
     rules = pool.rules
-    ips = {ip for ip in base.pool_addresses(pool, 4) if not rules.excludes(ip)} - used
+    ips = {ip for ip in pool_addresses(pool, 4) if not rules.excludes(ip)} - used
     if (
         rules.is_retired
         or "ferrolb.io/exclude" in rules.unreadable
@@ -222,7 +235,5 @@ def free_for_team(pool: Pool, others: list[Service], used: set[object]) -> tuple
     ), ips
 
 
-RuledCluster.TestCase.settings = base.settings(
-    base.Cluster.TestCase.settings, max_examples=base.examples(80)
-)
+RuledCluster.TestCase.settings = settings(Cluster.TestCase.settings, max_examples=examples(80))
 TestRuledCluster = RuledCluster.TestCase

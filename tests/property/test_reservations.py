@@ -5,12 +5,23 @@ Services appear in any order, writes are lost, caches lag and the leader changes
 
 from typing import Any
 
+from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, multiple, rule
-from tests.property import test_allocation as base
-from tests.property.test_allocation import PREFER, REQUIRE, V4, V6, status
+from tests.property.allocation_machine import (
+    NAMES,
+    PORTS,
+    PREFER,
+    REQUIRE,
+    V4,
+    V6,
+    Cluster,
+    passes,
+    status,
+)
 from tests.support.builders import make_key
 from tests.support.pool_rules import loaded, pool_object, several
+from tests.support.repetitions import examples
 from tests.support.world import written
 
 from ferrolb.model import Service, ServiceKey
@@ -19,7 +30,7 @@ Lines = dict[ServiceKey, list[str]]
 
 IPS = ("10.0.0.1", "10.0.0.2", "10.0.0.3", "fd0a::1", "fd0a::2", "fd0a::3")
 reservations = st.dictionaries(
-    st.sampled_from(base.NAMES).map(make_key),
+    st.sampled_from(NAMES).map(make_key),
     st.lists(st.sampled_from(IPS), min_size=1, max_size=3),
     max_size=3,
 )
@@ -34,26 +45,26 @@ services = st.sampled_from(
 ).flatmap(
     lambda fields: st.builds(
         several,
-        st.sampled_from(base.NAMES),
+        st.sampled_from(NAMES),
         count=st.sampled_from((None, None, None, 1, 2)),
         sharing=st.sampled_from((None, "k")),
-        ports=st.lists(st.sampled_from(base.PORTS), max_size=1),
+        ports=st.lists(st.sampled_from(PORTS), max_size=1),
         **{name: st.just(value) for name, value in fields.items()},
     )
 )
 
 
-class ReservingCluster(base.Cluster):
+class ReservingCluster(Cluster):
     prefix = "fd0a"
 
-    @initialize(target=base.Cluster.keys, lines=reservations, made=st.lists(services, max_size=6))
+    @initialize(target=Cluster.keys, lines=reservations, made=st.lists(services, max_size=6))
     def start(self, lines: Lines, made: list[Service]) -> Any:
         self.set_pools(lines)
         for service in made:
             self.apply(service)
         return multiple(*self.services)
 
-    @rule(target=base.Cluster.keys, service=services)
+    @rule(target=Cluster.keys, service=services)
     def apply(self, service: Service) -> Any:
         return super().apply(service)
 
@@ -75,7 +86,7 @@ class ReservingCluster(base.Cluster):
     def texts(self, ips: set[Any]) -> list[str]:
         return sorted(str(ip).replace(self.prefix, "fd0a") for ip in ips)
 
-    @rule(before=base.passes, after=base.passes)
+    @rule(before=passes, after=passes)
     def rebuild(self, before: list[Any], after: list[Any]) -> None:
         self.come_to_rest()
         had = self.addresses()
@@ -83,13 +94,13 @@ class ReservingCluster(base.Cluster):
             return  # `ferrolb reservations` warns of an unmet request
         self.set_pools(had)
         self.services = {key: written(one, (), None) for key, one in self.services.items()}
-        for passes in (before, after):
+        for some in (before, after):
             self.restart()
-            self.make_passes(passes)
+            self.make_passes(some)
         self.come_to_rest()
         assert all(set(ips) <= set(self.addresses()[key]) for key, ips in had.items())
 
-    @rule(passes=base.passes, changes_leader=st.booleans())
+    @rule(passes=passes, changes_leader=st.booleans())
     def change_prefix(self, passes: list[Any], changes_leader: bool) -> None:
         self.set_pools({})
         self.come_to_rest()
@@ -110,7 +121,7 @@ class ReservingCluster(base.Cluster):
             assert not owners or after.key in owners
 
 
-ReservingCluster.TestCase.settings = base.settings(
-    base.Cluster.TestCase.settings, max_examples=base.examples(40), stateful_step_count=25
+ReservingCluster.TestCase.settings = settings(
+    Cluster.TestCase.settings, max_examples=examples(40), stateful_step_count=25
 )
 TestReservingCluster = ReservingCluster.TestCase

@@ -5,8 +5,8 @@ from itertools import combinations
 from math import inf
 from typing import NamedTuple
 
+from tests.support.endpoint_slices import slice_of
 from tests.support.ownership.run import Run
-from tests.unit.decisions.dead_nodes.test_marking_rules import slice_of
 
 from ferrolb.decisions.dead_nodes import Verdicts, pods_to_mark
 

@@ -2,7 +2,7 @@
 
 import pytest
 from tests.support.routing import bgp_ad
-from tests.unit.cli.test_migrate import Saved
+from tests.unit.cli.migrating import Saved
 from tests.unit.diagnostics.explain.test_rules import annotated
 
 pytestmark = pytest.mark.rule("MIG-1")

@@ -1,7 +1,7 @@
 """`ferrolb migrate check` names too little CPU, with the remedy for the installer."""
 
 import pytest
-from tests.unit.cli.test_migrate import Saved
+from tests.unit.cli.migrating import Saved
 
 FLUX = {"labels": {"helm.toolkit.fluxcd.io/name": "lb"}}
 LOW_LIMIT = {"limits": {"cpu": "25m"}}

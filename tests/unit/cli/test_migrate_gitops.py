@@ -4,7 +4,7 @@ import pytest
 import yaml
 from tests.support.checking import codes_of
 from tests.support.examples import blocks
-from tests.unit.cli.test_migrate import WORKLOADS, Saved
+from tests.unit.cli.migrating import WORKLOADS, Saved
 
 pytestmark = pytest.mark.rule("MIG-6")
 

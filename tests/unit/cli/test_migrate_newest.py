@@ -4,7 +4,7 @@ import pytest
 from tests.support.checking import ask, codes_of
 from tests.support.cluster import advertisement, pool
 from tests.support.routing import bgp_ad
-from tests.unit.cli.test_migrate import Saved
+from tests.unit.cli.migrating import Saved
 
 
 def installed(folder, version):

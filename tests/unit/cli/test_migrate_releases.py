@@ -9,7 +9,7 @@ from tests.support.cluster import advertisement, node, pool
 from tests.support.neighbours import BY_NAME, METALLB, NEIGHBOURS, OPENSHIFT
 from tests.support.routing import bfd_object, bgp_ad, peer_object
 from tests.support.saved import ask_saved
-from tests.unit.cli.test_migrate import CORDONED, EXCLUDED, check
+from tests.unit.cli.migrating import CORDONED, EXCLUDED, check
 
 pytestmark = pytest.mark.rule("MIG-1")
 

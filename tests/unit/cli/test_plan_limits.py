@@ -9,16 +9,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.cluster import pool, service
-from tests.unit.cli.test_plan import LAN, PEER, YAML, Saved
+from tests.unit.cli.planning import LAN, PEER, YAML, Saved
+from tests.unit.cli.yaml_bombs import MERGES
 
 from ferrolb.decisions.config.addresses import count_prefixes, parse_entry
 from ferrolb.diagnostics.plan.schemas import BUILT_IN, METADATA
 
 pytestmark = pytest.mark.rule("PLAN-2")
 
-MERGES = "a0: &a0 {a: 1}\n" + "".join(
-    f"a{n + 1}: &a{n + 1} {{<<: [*a{n}, *a{n}]}}\n" for n in range(60)
-)
 CHAIN = "a0: &a0 []\n" + "".join(f"a{n + 1}: &a{n + 1} [*a{n}]\n" for n in range(300))
 INPUTS = {
     "aliased text": (f"{YAML}a: &a {'x' * 100_000}\nb: [{'*a,' * 20_000}]", 2, "limit of 32 MiB"),

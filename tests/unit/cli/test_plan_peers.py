@@ -4,7 +4,7 @@ import json
 
 import pytest
 from tests.support.cluster import node
-from tests.unit.cli.test_plan import PEER, ROUTED, THEN, Saved
+from tests.unit.cli.planning import PEER, ROUTED, THEN, Saved
 
 from ferrolb.decisions.config import SessionFacts
 

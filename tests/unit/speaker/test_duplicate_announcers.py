@@ -6,7 +6,7 @@ from ipaddress import ip_address
 import pytest
 from tests.fakes.l2_status_api import L2StatusApi
 from tests.fakes.virtual_time import run_virtual
-from tests.unit.speaker.test_service_status import ALL, WEB, Speaker, running
+from tests.unit.speaker.status_writers import ALL, WEB, Speaker, running
 
 from ferrolb.model import NodeName, ServiceKey
 from ferrolb.speaker.service_status_plan import Share

@@ -4,67 +4,27 @@ import asyncio
 from ipaddress import ip_address
 
 import pytest
-from prometheus_client import CollectorRegistry
 from tests.fakes.l2_status_api import L2StatusApi
 from tests.fakes.virtual_time import run_virtual
-from tests.support.background import in_background
+from tests.unit.speaker.status_writers import ALL, WEB, Speaker, running
 from typing_extensions import override
 
 from ferrolb.model import InterfaceRule, NodeName, ServiceKey
 from ferrolb.model.rbac import Right
 from ferrolb.platform.kube import (
     ForbiddenError,
-    PodOwner,
     ServerError,
-    ServiceStatusWriter,
     UnreachableError,
 )
-from ferrolb.platform.telemetry import ClientMetrics
 from ferrolb.speaker.service_status import (
     BURST,
     MAX_WRITES,
-    ServiceStatusReconciler,
 )
 from ferrolb.speaker.service_status_plan import Share
 
 PATIENCE_S = 1
 RETRY_S = 60
 WRITES_PER_S = 50
-WEB = ServiceKey("default", "web")
-ALL = InterfaceRule()
-
-
-class Speaker:
-    def __init__(self, api, name):
-        self.name = name
-        self.announced: dict[ServiceKey, InterfaceRule] = {}
-        self.shares: dict[ServiceKey, dict[NodeName, Share]] = {}
-        self.duplicates = {}
-        self.reconciler = ServiceStatusReconciler(
-            node=NodeName(name),
-            statuses=api.watch(),
-            writer=ServiceStatusWriter(
-                api, namespace="metallb-system", metrics=ClientMetrics(CollectorRegistry())
-            ),
-            announced=self.announced.get,
-            shares=lambda key: self.shares.get(key, {}),
-            report_duplicates=self.duplicates.__setitem__,
-        )
-        self.owner = PodOwner(f"pod-{name}", f"uid-pod-{name}")
-
-    def announce(self, *keys, rule=ALL):
-        for key in keys:
-            self.announced[key] = rule
-            self.reconciler.touch(key)
-
-    def withdraw(self, *keys):
-        for key in keys:
-            del self.announced[key]
-            self.reconciler.touch(key)
-
-
-def running(*speakers):
-    return in_background(*(speaker.reconciler.run(speaker.owner) for speaker in speakers))
 
 
 def test_announcing_is_one_create_and_one_status_write():

@@ -1,25 +1,12 @@
 """What MetalLB's webhooks refuse, rule by rule, in MetalLB's words."""
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 from tests.support.webhook_caller import NAMESPACE, review
+from tests.unit.decisions.admission.judging import PLURALS, judged
 
-from ferrolb.decisions.admission import RULES, Review, answer, decide, objects_needed, read_review
-
-if TYPE_CHECKING:
-    from ferrolb.model import Json
-
-PLURALS = {
-    "IPAddressPool": "v1beta1",
-    "AddressPool": "v1beta1",
-    "L2Advertisement": "v1beta1",
-    "BGPAdvertisement": "v1beta1",
-    "BGPPeer": "v1beta2",
-    "BFDProfile": "v1beta1",
-    "Community": "v1beta1",
-}
-"""Every kind with a webhook, with the version that its path names."""
+from ferrolb.decisions.admission import RULES, decide, read_review
 
 PEER = {"myASN": 64512, "peerASN": 64513, "peerAddress": "192.0.2.1"}
 
@@ -42,23 +29,6 @@ def pool(name: str, *addresses: str, **labels: str) -> dict[str, Any]:
     found = made("IPAddressPool", name, addresses=list(addresses))
     found["metadata"]["labels"] = labels
     return found
-
-
-def judged(
-    new: Any, *existing: dict[str, Any], old: Any = None, operation: str = ""
-) -> dict[str, Any]:
-    """Return the response to an object that is made among `existing` ones."""
-    kind = (new or old)["kind"]
-    rule = RULES[f"/validate-metallb-io-{PLURALS[kind]}-{kind.lower()}"]
-    request = read_review(review(new, old=old, operation=operation))
-    assert isinstance(request, Review)
-    needed = objects_needed(rule, request, namespace=NAMESPACE)
-    lists: dict[str, list[Json]] = {
-        one: [obj for obj in existing if obj["kind"] == one] for one in needed
-    }
-    response: Any = answer(request, decide(rule, request, lists, namespace=NAMESPACE))["response"]
-    assert response["uid"] == request.uid
-    return dict(response)
 
 
 def refusal(new: Any, *existing: dict[str, Any], **request: Any) -> str:

@@ -1,28 +1,20 @@
 """An automatically assigned address that another host uses is replaced."""
 
-from ipaddress import ip_address
-
 import pytest
 from tests.support.builders import make_key, make_pool, make_service
 from tests.support.world import World
+from tests.unit.decisions.assign.used_addresses import FIRST, PRINTER, SECOND, report
 
 from ferrolb.decisions.assign.replacing import MAX_REPLACEMENTS
-from ferrolb.model import IPFamilyPolicy, MacAddress
+from ferrolb.model import IPFamilyPolicy
 
 pytestmark = pytest.mark.rule("C-74")
 
-PRINTER = MacAddress(b"\x02\0\0\0\0\xbb")
-FIRST, SECOND = "10.0.0.0", "10.0.0.1"
 LAN, SINGLE = make_pool("lan", "10.0.0.0/24", "fd00::/64"), make_pool("lan", f"{FIRST}/32")
 
 
 def world(*pools) -> World:
     return World().set_pools(*pools or [LAN])
-
-
-def report(w: World, ip: str = FIRST, mac: MacAddress | None = PRINTER) -> World:
-    w.queue |= w.engine.set_host(ip_address(ip), mac)
-    return w
 
 
 def test_the_service_gets_another_address_and_later_ones_avoid_it():

@@ -4,7 +4,7 @@ import pytest
 from tests.support.builders import make_service
 from tests.support.pool_rules import loaded, pool_object, several
 from tests.support.world import World
-from tests.unit.decisions.assign.test_replacing import report
+from tests.unit.decisions.assign.used_addresses import report
 
 from ferrolb.decisions.assign import reason_of
 from ferrolb.model import IPFamilyPolicy, Reason

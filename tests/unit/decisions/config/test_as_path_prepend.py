@@ -3,8 +3,8 @@
 import pytest
 from tests.support.builders import make_service
 from tests.support.routing import POOL, bgp_ad, parse_routing, peer_object, told
-from tests.unit.decisions.config.test_path_annotations import PREPEND, annotated, sent
-from tests.unit.platform.kube.test_frr_configuration import IP, neighbor
+from tests.unit.decisions.config.path_attributes import PREPEND, annotated, sent
+from tests.unit.platform.kube.frr_neighbors import IP, neighbor
 
 from ferrolb.decisions.config import (
     ConfigurationObjects,

@@ -3,8 +3,8 @@
 from typing import Any
 
 import pytest
-from tests.support.builders import make_service
-from tests.support.routing import POOL, bgp_ad, parse_routing, peer_object, told
+from tests.support.routing import POOL, bgp_ad, parse_routing, peer_object
+from tests.unit.decisions.config.path_attributes import MED, PREPEND, annotated, sent
 
 from ferrolb.decisions.admission import RULES
 from ferrolb.decisions.config import (
@@ -16,20 +16,7 @@ from ferrolb.decisions.config import (
 
 pytestmark = pytest.mark.rule("B-113")
 
-MED, PREPEND = "ferrolb.io/med", "ferrolb.io/as-path-prepend"
 WEBHOOK = RULES["/validate-metallb-io-v1beta1-bgpadvertisement"]
-
-
-def annotated(annotations: dict[str, str], name: str = "ad") -> Any:
-    found: Any = bgp_ad(name)
-    found["metadata"]["annotations"] = annotations
-    return found
-
-
-def sent(*advertisements: Any) -> tuple[int | None, int]:
-    config = parse_routing(peer_object(), *advertisements)
-    (route,) = told(config, make_service(status="10.20.30.7"))["router"]
-    return route.med, route.prepend
 
 
 def remarks(advertisement: Any) -> list[str]:

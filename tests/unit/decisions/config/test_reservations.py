@@ -3,7 +3,7 @@
 import pytest
 from tests.support.last_valid import Cluster
 from tests.support.pool_rules import pool_object
-from tests.unit.decisions.admission.test_rules import judged
+from tests.unit.decisions.admission.judging import judged
 
 from ferrolb.decisions.config import ConfigurationObjects
 

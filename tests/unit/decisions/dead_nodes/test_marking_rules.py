@@ -1,6 +1,7 @@
 """Which reports show a death, and which Pods are then marked."""
 
 import pytest
+from tests.support.endpoint_slices import slice_of
 
 from ferrolb.decisions.dead_nodes import SilenceReport, Verdicts, pods_to_mark
 
@@ -73,20 +74,6 @@ def test_the_last_report_of_a_node_that_stays_off_blocks_nothing(witness, node, 
     assert verdicts.suspects(now=later) == [node]
     assert verdicts.witness_of_death(node, now=later + 1) == witness
     assert witness not in verdicts.named
-
-
-def slice_of(service, nodes, family="IPv4", **conditions):
-    endpoints = [
-        {"nodeName": node, "conditions": conditions, "targetRef": {"kind": "Pod", "name": node}}
-        for node in nodes
-    ]
-    labels = {"kubernetes.io/service-name": service}
-    return {
-        "metadata": {"labels": labels},
-        "addressType": family,
-        "ports": [{"port": 8080}],
-        "endpoints": endpoints,
-    }
 
 
 @pytest.mark.parametrize(

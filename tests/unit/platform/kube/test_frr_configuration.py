@@ -5,31 +5,12 @@ from typing import Any
 
 import pytest
 from tests.support.announcing import match
-from tests.support.builders import make_service
-from tests.support.routing import bfd_object, bgp_ad, parse_routing, peer_object, told
+from tests.support.routing import bfd_object, bgp_ad, parse_routing, peer_object
+from tests.unit.platform.kube.frr_neighbors import IP, N1, neighbor, spec_of
 
-from ferrolb.model import NodeName
 from ferrolb.platform.kube import FrrNode
 
-N1 = NodeName("n1")
-IP = "10.20.30.7"
 TIMERS = {"holdTime": "30s", "keepaliveTime": "10s"}
-
-
-def spec_of(*objects: Any, status: str = IP) -> Any:
-    """Return the spec for these objects and one Service, if there is an address."""
-    bgp = parse_routing(*objects)
-    services = [make_service(status=status)] if status else []
-    return FrrNode(
-        node=N1, peers=bgp.peers, routes=told(bgp, *services), bfd_profiles=bgp.bfd_profiles
-    ).spec()
-
-
-def neighbor(*objects: Any) -> Any:
-    """Return the only neighbor of the only router."""
-    (router,) = spec_of(*objects)["bgp"]["routers"]
-    (found,) = router["neighbors"]
-    return found
 
 
 def test_the_object_is_that_of_metallbs_speaker() -> None:

@@ -1,29 +1,7 @@
 import pytest
+from tests.unit.protocols.gossip.settings_file import FILE
 
-from ferrolb.model import Json
 from ferrolb.protocols.gossip import LAN, WAN, SettingsError, parse_settings
-
-FILE: dict[str, Json] = {
-    "TCPTimeout": "10s",
-    "PushPullInterval": "30s",
-    "ProbeTimeout": "500ms",
-    "ProbeInterval": "1s",
-    "GossipInterval": "200ms",
-    "GossipToTheDeadTime": "30s",
-    "QueueCheckInterval": "30s",
-    "IndirectChecks": 3,
-    "RetransmitMult": 4,
-    "SuspicionMult": 4,
-    "SuspicionMaxTimeoutMult": 6,
-    "AwarenessMaxMultiplier": 8,
-    "GossipNodes": 3,
-    "HandoffQueueDepth": 1024,
-    "UDPBufferSize": 1400,
-    "DisableTcpPings": False,
-    "GossipVerifyIncoming": True,
-    "GossipVerifyOutgoing": True,
-    "EnableCompression": True,
-}
 
 
 def test_a_file_with_the_values_of_lan_is_lan():

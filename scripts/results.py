@@ -57,6 +57,8 @@ _FOLDERS_OF_PARTS: Final = {
 _TARGETS_OF_MANUAL: Final = ("site", "test-manual")
 _TEST_FILE: Final = re.compile(r"tests/(?P<folder>\w+)/(?:\w+/)*(?P<module>test_\w+)\.py")
 _IMPORT: Final = re.compile(r"^ *(?:from|import) tests\..*", re.MULTILINE)
+_READ_BY_OTHERS: Final = "tests/unit/diagnostics/explain/"
+"""`tests/integration/test_three_views.py` takes its cases from the parameters of these tests."""
 _SELECTING: Final = ("ARGS", "PYTEST_ADDOPTS")
 _DIGEST_LENGTH: Final = 16
 _WRITING: Final = threading.Lock()
@@ -133,7 +135,8 @@ def _lone_tests(sources: list[str]) -> dict[str, str]:
     for name in sources:
         for line in _IMPORT.findall((ROOT / name).read_text(encoding="utf-8")):
             imported.update(re.findall(r"\w+", line))
-    tests = filter(None, map(_TEST_FILE.fullmatch, sources))
+    unread = (name for name in sources if not name.startswith(_READ_BY_OTHERS))
+    tests = filter(None, map(_TEST_FILE.fullmatch, unread))
     return {test[0]: test["folder"] for test in tests if test["module"] not in imported}
 
 

@@ -9,15 +9,7 @@ import pytest
 from tests.contract.reading import DEFINITIONS, assert_status, serve_definition
 from tests.contract.things import thing_definition
 from tests.contract.waiting import wait_for
-from tests.contract.writing import (
-    HOLD,
-    JSON,
-    Objects,
-    as_set,
-    cases_of,
-    causes,
-    ids_of,
-)
+from tests.contract.writing import HOLD, JSON, Objects, as_set, cases_of, causes, ids_of
 from tests.fakes.devserver import Kubectl
 from tests.support.api_server import ApiServer
 

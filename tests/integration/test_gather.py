@@ -9,7 +9,7 @@ from tests.integration.users import as_user
 from tests.support.api_server import Kind
 from tests.support.cluster import advertisement, node, pool, running_cluster, service
 from tests.support.night import FAILOVER, line
-from tests.unit.diagnostics.explain.test_checks import DOWN, NOON, facts
+from tests.unit.diagnostics.explain.saved_objects import DOWN, NOON, facts
 
 from ferrolb.cli.root import root
 

@@ -12,7 +12,7 @@ from tests.support.night import FAILOVER, line
 from tests.support.serving import save
 from tests.support.terminal import in_terminal
 from tests.unit.cli.planning import PEER, SHRUNK, YAML, Saved
-from tests.unit.diagnostics.explain.test_checks import OURS, waiting
+from tests.unit.diagnostics.explain.saved_objects import OURS, waiting
 
 from ferrolb.model import table_lines
 

@@ -8,17 +8,16 @@ from pathlib import Path
 import pytest
 from tests.support.serving import save
 from tests.support.three_views import WEB, three_views
-from tests.unit.diagnostics.explain import test_backends, test_saved_clusters
-from tests.unit.diagnostics.explain.test_backends import HTTP, backend, web
-from tests.unit.diagnostics.explain.test_checks import BARE, OURS
-from tests.unit.diagnostics.explain.test_saved_clusters import HEALTHY, event
+from tests.unit.diagnostics.explain.backends import HTTP, backend, web
+from tests.unit.diagnostics.explain.healthy_cluster import HEALTHY, event
+from tests.unit.diagnostics.explain.saved_objects import BARE, OURS
 
 from ferrolb.diagnostics.collect import FileSource
 
 pytestmark = pytest.mark.rule("ASK-1", "ASK-30", "UI-1")
 
 SIGNS = {"ok": "ok", "inDoubt": "warning", "failing": "error"}
-CHANGED = {test_saved_clusters: HEALTHY, test_backends: [*OURS, web(8080), backend(HTTP)]}
+CHANGED = {"test_saved_clusters": HEALTHY, "test_backends": [*OURS, web(8080), backend(HTTP)]}
 """The cluster to which a module's tests add their objects, if not OURS."""
 
 
@@ -40,11 +39,11 @@ def by_name(names, row):
 
 
 def situations():
-    for path in sorted(Path(test_backends.__file__).parent.glob("test_*.py")):
-        module = import_module(f"{test_backends.__package__}.{path.stem}")
+    for path in sorted((Path(__file__).parents[1] / "unit/diagnostics/explain").glob("test_*.py")):
+        module = import_module(f"tests.unit.diagnostics.explain.{path.stem}")
         for name, test in vars(module).items():
             for number, objects in enumerate(object_lists(test) if callable(test) else ()):
-                whole = objects if BARE[0] in objects else [*CHANGED.get(module, OURS), *objects]
+                whole = objects if BARE[0] in objects else [*CHANGED.get(path.stem, OURS), *objects]
                 if any(one["kind"] == "Service" for one in whole):
                     yield pytest.param(whole, id=f"{name}-{number}")
     rival = [event("StatusOverwritten", "by k3s"), event("StatusSettled", "ended", at="00:20")]

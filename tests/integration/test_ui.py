@@ -19,7 +19,7 @@ from tests.support.cluster import (
     wait_until,
 )
 from tests.support.serving import running_ui, save
-from tests.unit.diagnostics.explain.test_checks import OURS
+from tests.unit.diagnostics.explain.saved_objects import OURS
 
 from ferrolb.diagnostics.ui.views import VIEWS
 

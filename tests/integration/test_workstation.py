@@ -23,7 +23,7 @@ from tests.support.night import FAILOVER, line
 from tests.support.serving import running_ui
 from tests.support.terminal import in_terminal
 from tests.support.tls import key_pem, pem, signed
-from tests.unit.diagnostics.explain.test_checks import pod
+from tests.unit.diagnostics.explain.saved_objects import pod
 
 SYSTEMS = ["darwin", "win32"]
 FERROLB = [sys.executable, "-m", "ferrolb"]

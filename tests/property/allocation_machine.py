@@ -15,12 +15,7 @@ from hypothesis.stateful import (
     precondition,
     rule,
 )
-from tests.support.builders import (
-    make_pool,
-    make_pools,
-    make_selector,
-    make_service,
-)
+from tests.support.builders import make_pool, make_pools, make_selector, make_service
 from tests.support.repetitions import examples
 from tests.support.world import make_engine, written
 

@@ -9,12 +9,7 @@ from dataclasses import dataclass, field
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import (
-    RuleBasedStateMachine,
-    initialize,
-    invariant,
-    rule,
-)
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
 from tests.property.allocation_machine import (
     ADDRESSES,
     NAMES,
@@ -29,23 +24,11 @@ from tests.property.allocation_machine import (
     pool_addresses,
     pool_sets,
 )
-from tests.support.builders import (
-    make_key,
-    make_pool,
-    make_pools,
-    make_ports,
-)
+from tests.support.builders import make_key, make_pool, make_pools, make_ports
 from tests.support.repetitions import examples
 
 from ferrolb.decisions.ipam import Allocator, Assigned, Claim, Terms, is_compatible
-from ferrolb.model import (
-    Family,
-    IPAddress,
-    Pool,
-    PoolName,
-    PoolSet,
-    ServiceKey,
-)
+from ferrolb.model import Family, IPAddress, Pool, PoolName, PoolSet, ServiceKey
 
 pytestmark = pytest.mark.rule("A1", "A2", "A3", "A4", "A5")
 

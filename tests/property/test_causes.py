@@ -13,7 +13,7 @@ import pytest
 from tests.support.checking import ask
 from tests.support.cluster import advertisement, pool, service
 from tests.support.repetitions import examples
-from tests.unit.diagnostics.explain.test_checks import BARE, PROGRAMS, pod
+from tests.unit.diagnostics.explain.saved_objects import BARE, PROGRAMS, pod
 
 pytestmark = pytest.mark.rule("A4")
 

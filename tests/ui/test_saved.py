@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 from tests.support.cluster import node, pool
 from tests.support.serving import HOSTILE, running_ui, save
 from tests.ui.looking import examine
-from tests.unit.diagnostics.explain.test_checks import OURS, served, waiting
+from tests.unit.diagnostics.explain.saved_objects import OURS, served, waiting
 from tests.unit.diagnostics.ui.bad_day import rollout
 
 ROOT = Path(__file__).parents[2]

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 from tests.support.serving import running_ui, save
 from tests.ui.looking import examine, follow
-from tests.unit.diagnostics.explain.test_verdict import SILENT_PODS, WRONG_NUMBER
+from tests.unit.diagnostics.explain.doubtful_services import SILENT_PODS, WRONG_NUMBER
 
 pytestmark = pytest.mark.rule("UI-1", "UI-4")
 

@@ -9,10 +9,7 @@ from tests.support.cluster import advertisement, node, pool, service
 from tests.support.saved import ask_saved
 
 from ferrolb.cli.root import root
-from ferrolb.decisions.config import (
-    NodeFacts,
-    facts_condition,
-)
+from ferrolb.decisions.config import NodeFacts, facts_condition
 
 LAN = pool("lan", "192.0.2.10-192.0.2.40")
 SHRUNK = pool("lan", "192.0.2.33-192.0.2.40")

@@ -9,7 +9,7 @@ from tests.support.cluster import advertisement, node, pool
 from tests.support.frr_k8s_cluster import left_by_metallb
 from tests.support.metallb_published import FOLDER, MISSING, NEWEST, published
 from tests.unit.cli.migrating import CORDONED, EXCLUDED, IMAGE, WORKLOADS, Saved, check
-from tests.unit.diagnostics.explain.test_rules import annotated, holding
+from tests.unit.diagnostics.explain.annotated_objects import annotated, holding
 
 pytestmark = pytest.mark.rule("MIG-1")
 

@@ -3,7 +3,7 @@
 import pytest
 from tests.support.routing import bgp_ad
 from tests.unit.cli.migrating import Saved
-from tests.unit.diagnostics.explain.test_rules import annotated
+from tests.unit.diagnostics.explain.annotated_objects import annotated
 
 pytestmark = pytest.mark.rule("MIG-1")
 

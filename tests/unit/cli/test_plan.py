@@ -8,12 +8,7 @@ from tests.support.cluster import advertisement, node, pool, service
 from tests.unit.cli.planning import LAN, PEER, ROUTED, SHRUNK, THEN, YAML, Saved, served
 
 from ferrolb.cli.plugin import complete
-from ferrolb.decisions.config import (
-    ConnectionFacts,
-    OvnFacts,
-    ReplyFacts,
-    SessionFacts,
-)
+from ferrolb.decisions.config import ConnectionFacts, OvnFacts, ReplyFacts, SessionFacts
 
 pytestmark = pytest.mark.rule("PLAN-2")
 

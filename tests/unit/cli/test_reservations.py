@@ -9,7 +9,7 @@ from tests.fakes.memory_api import merge
 from tests.support.cluster import service
 from tests.support.pool_rules import loaded, pool_object
 from tests.support.saved import ask_saved
-from tests.unit.diagnostics.explain.test_checks import BARE, OURS, assigned, daemon, waiting
+from tests.unit.diagnostics.explain.saved_objects import BARE, OURS, assigned, daemon, waiting
 
 from ferrolb.cli.root import root
 

@@ -11,7 +11,7 @@ from tests.fakes.memory_api import merge
 from tests.fakes.virtual_time import run_virtual
 from tests.support.cluster import node
 from tests.support.routing import bgp_ad, peer_object
-from tests.unit.diagnostics.explain.test_request_steps import KEY, ON_N2, SERVICE, SOUND
+from tests.unit.diagnostics.explain.request_steps import KEY, ON_N2, SERVICE, SOUND
 
 from ferrolb.diagnostics.collect import FileSource, Survey, read_everything
 from ferrolb.diagnostics.collect.connecting import connect_to, connect_to_each

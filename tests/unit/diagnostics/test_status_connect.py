@@ -8,7 +8,7 @@ from ipaddress import ip_address
 import pytest
 from tests.fakes.virtual_time import run_virtual
 from tests.support.checking import ask
-from tests.unit.diagnostics.explain.test_checks import OURS, served
+from tests.unit.diagnostics.explain.saved_objects import OURS, served
 
 from ferrolb.diagnostics.collect import FileSource, Survey, read_everything
 from ferrolb.diagnostics.collect.connecting import AT_ONCE, connect_to, connect_to_each

@@ -11,15 +11,8 @@ from typing_extensions import override
 
 from ferrolb.model import InterfaceRule, NodeName, ServiceKey
 from ferrolb.model.rbac import Right
-from ferrolb.platform.kube import (
-    ForbiddenError,
-    ServerError,
-    UnreachableError,
-)
-from ferrolb.speaker.service_status import (
-    BURST,
-    MAX_WRITES,
-)
+from ferrolb.platform.kube import ForbiddenError, ServerError, UnreachableError
+from ferrolb.speaker.service_status import BURST, MAX_WRITES
 from ferrolb.speaker.service_status_plan import Share
 
 PATIENCE_S = 1

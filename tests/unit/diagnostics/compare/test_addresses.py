@@ -3,7 +3,7 @@
 import pytest
 from tests.support.cluster import node, pool
 from tests.support.observing import Observed, metallb_pod, served, state
-from tests.unit.diagnostics.explain.test_rules import annotated
+from tests.unit.diagnostics.explain.annotated_objects import annotated
 
 from ferrolb.platform import kube
 

@@ -6,16 +6,13 @@ import pytest
 from tests.fakes.memory_api import merge
 from tests.support.cluster import advertisement, pool
 from tests.support.routing import bgp_ad, peer_object
-from tests.unit.diagnostics.explain import test_checks, test_request_steps
-from tests.unit.diagnostics.explain.test_checks import OURS, obj, served, waiting
-from tests.unit.diagnostics.ui.test_views import Saved
+from tests.unit.diagnostics.explain.saved_objects import OURS, obj, served, waiting
+from tests.unit.diagnostics.ui.saved_page import Saved
 
 from ferrolb.decisions.assign.events import mark_is_no_request
 
 pytestmark = pytest.mark.rule("ASK-3")
 
-run = test_checks.run
-connect = test_request_steps.connect
 
 IP, FREE = "10.0.0.8", "10.0.0.9"
 KEY, IPS, MARK = (

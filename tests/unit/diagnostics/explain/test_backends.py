@@ -7,30 +7,15 @@ from tests.fakes.memory_api import merge
 from tests.support.checking import ask
 from tests.support.routing import bgp_ad, peer_object
 from tests.support.saved import ask_saved
-from tests.unit.diagnostics.explain.test_checks import DOWN, ETH0, OURS, assigned, facts, obj
+from tests.unit.diagnostics.explain.backends import HTTP, backend, policy, web
+from tests.unit.diagnostics.explain.saved_objects import DOWN, ETH0, OURS, facts
 
 pytestmark = pytest.mark.rule("ASK-1")
 
-HTTP = {"name": "http", "containerPort": 8080}
 PODS_ONLY = {"from": [{"podSelector": {}}]}
 OF_GATEWAY = {"metadata": {"ownerReferences": [{"kind": "GatewayClass", "name": "envoy"}]}}
 LABELLED_BY_GATEWAY = {"metadata": {"labels": {"gateway.networking.k8s.io/gateway-name": "web"}}}
 TO_ROUTER = {"name": "eth1", "subnets": ["10.99.0.0/24"], "forwards": False}
-
-
-def web(*targets):
-    found = assigned("web", "10.0.0.8")
-    found["spec"]["ports"] = [{"port": 80 + n, "targetPort": one} for n, one in enumerate(targets)]
-    return found
-
-
-def backend(*ports, name="web-1", app="web", field="containers"):
-    return obj("Pod", name, "default", {"app": app}, spec={field: [{"ports": ports}]})
-
-
-def policy(*rules, name="limit", namespace="default", **spec):
-    spec = {"podSelector": {}, "ingress": rules, **spec}
-    return obj("networking.k8s.io/v1/NetworkPolicy", name, namespace, spec=spec)
 
 
 @pytest.fixture

@@ -9,7 +9,8 @@ from string import Formatter
 import pytest
 from tests.support.cluster import advertisement, pool
 from tests.support.routing import bgp_ad, peer_object
-from tests.unit.diagnostics.explain.test_checks import (
+from tests.unit.diagnostics.explain.reports import on_both, warning
+from tests.unit.diagnostics.explain.saved_objects import (
     DOWN,
     ETH0,
     ETH1,
@@ -21,7 +22,6 @@ from tests.unit.diagnostics.explain.test_checks import (
     kube_proxy,
     obj,
     pod,
-    run,  # noqa: F401 - a fixture
     served,
 )
 
@@ -95,24 +95,6 @@ def test_a_code_has_one_row_and_every_fault_a_remedy():
     assert [one.code for one in ENTRIES if one.severity is not Severity.OK and not one.remedy] == []
 
 
-def on_both(**fields):
-    return [facts("n1", **fields), facts("n2", **fields)]
-
-
-def warning(kind, name, namespace, reason, api="v1"):
-    about = {"kind": kind, "name": name, "namespace": namespace, "apiVersion": api}
-    return obj(
-        "Event",
-        reason,
-        namespace or "default",
-        type="Warning",
-        reason=reason,
-        source={"component": "metallb-speaker"},
-        message="m",
-        involvedObject=about,
-    )
-
-
 def restarted(component):
     made = pod(component, "n1")
     made["status"]["containerStatuses"][0] |= {
@@ -163,7 +145,7 @@ STRICT = on_both(interfaces=[ETH0, {**ETH1, "rpFilter": 1}])
         [*ROUTED, *on_both(sessions=[{**DOWN, "isUp": True, "bfdFault": "no packets"}])],
     ],
 )
-def test_explain_service_has_what_status_and_preflight_know_of_its_path(run, objects):  # noqa: F811
+def test_explain_service_has_what_status_and_preflight_know_of_its_path(run, objects):
     def codes(key, *words):
         return {one["code"] for one in json.loads(run(objects, *words, "-ojson").text)[key]}
 
@@ -199,13 +181,13 @@ def test_explain_service_has_what_status_and_preflight_know_of_its_path(run, obj
         ),
     ],
 )
-def test_explain_service_has_what_events_pods_and_programs_report(run, code, change):  # noqa: F811
+def test_explain_service_has_what_events_pods_and_programs_report(run, code, change):
     answer = json.loads(run([*OURS, change], "explain", "default/web", "-ojson").text)
     assert [(one["code"], one["severity"]) for one in answer["findings"]] == [(code, "ok")]
 
 
 @pytest.mark.parametrize(("value", "codes"), [("nevr", ["configurationRemark"]), ("never", [])])
-def test_a_remark_is_shown_once_and_ends_with_its_cause(run, value, codes):  # noqa: F811
+def test_a_remark_is_shown_once_and_ends_with_its_cause(run, value, codes):
     changed = advertisement()
     metadata = changed["metadata"]
     metadata["annotations"] = {"ferrolb.io/failback": value}
@@ -228,7 +210,7 @@ def test_a_remark_is_shown_once_and_ends_with_its_cause(run, value, codes):  # n
         [warning("Node", "n2", "", "proxyNotHealthy")],
     ],
 )
-def test_what_is_beside_its_path_is_left_out(run, changes):  # noqa: F811
+def test_what_is_beside_its_path_is_left_out(run, changes):
     assert (
         json.loads(run([*OURS, *changes], "explain", "default/web", "-ojson").text)["findings"]
         == []
@@ -236,7 +218,7 @@ def test_what_is_beside_its_path_is_left_out(run, changes):  # noqa: F811
 
 
 @pytest.mark.parametrize("words", [("explain", "default/web"), ("status", "--fail-on=warning")])
-def test_strict_rp_filter_on_the_announcing_card_is_the_verdict(run, words):  # noqa: F811
+def test_strict_rp_filter_on_the_announcing_card_is_the_verdict(run, words):
     output = run([*ON_ETH1, *STRICT], *words)
     assert (output.status, "rp_filter is strict" in output.first) == (1, True)
 

@@ -3,7 +3,7 @@
 import pytest
 from tests.support.cluster import advertisement, pool
 from tests.support.routing import bgp_ad, peer_object
-from tests.unit.diagnostics.explain.test_checks import (
+from tests.unit.diagnostics.explain.saved_objects import (
     BARE,
     DOWN,
     OURS,
@@ -12,7 +12,6 @@ from tests.unit.diagnostics.explain.test_checks import (
     facts,
     obj,
     pod,
-    run,  # noqa: F401 - a fixture
     served,
 )
 
@@ -20,7 +19,7 @@ pytestmark = pytest.mark.rule("ASK-1")
 
 
 @pytest.fixture
-def ask(run):  # noqa: F811
+def ask(run):
     return lambda question, *objects: run([*objects], *question.split())
 
 

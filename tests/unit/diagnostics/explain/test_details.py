@@ -2,13 +2,11 @@
 
 import pytest
 from tests.fakes.memory_api import merge
-from tests.unit.diagnostics.explain import test_checks
-from tests.unit.diagnostics.explain.test_backends import backend
-from tests.unit.diagnostics.explain.test_checks import OURS, facts, served
+from tests.unit.diagnostics.explain.backends import backend
+from tests.unit.diagnostics.explain.saved_objects import OURS, facts, served
 
 pytestmark = pytest.mark.rule("ASK-1")
 
-run = test_checks.run
 
 IP = "10.0.0.8"
 SERVER = backend(

@@ -2,8 +2,8 @@
 
 import pytest
 from tests.support.routing import bgp_ad, peer_object
-from tests.unit.diagnostics.explain.test_checks import NOON, OURS, facts, obj, pod, run, served  # noqa: F401 - a fixture
-from tests.unit.diagnostics.explain.test_gossip import text_of
+from tests.unit.diagnostics.explain.outputs import text_of
+from tests.unit.diagnostics.explain.saved_objects import NOON, OURS, facts, obj, pod, served
 
 QUESTIONS = [("status", "-owide"), ("explain", "default/web", "-owide")]
 HELM = {"meta.helm.sh/release-name": "lb"}
@@ -40,7 +40,7 @@ DEAD = missing("n1", "n2", wasMember=True, isNodeSilent=True)
     ],
     ids=["power loss", "shutdown", "only the speaker", "partition", "Local", "no Pod there"],
 )
-def test_an_endpoint_on_a_dead_node_is_named_once(run, words, objects, is_told):  # noqa: F811
+def test_an_endpoint_on_a_dead_node_is_named_once(run, words, objects, is_told):
     assert text_of(run([*OURS, *objects], *words)).count("is on the silent node") == is_told
 
 
@@ -64,7 +64,7 @@ def test_an_endpoint_on_a_dead_node_is_named_once(run, words, objects, is_told):
         ),
     ],
 )
-def test_a_needless_move_is_a_remark_with_this_installations_remedy(run, words, metadata, step):  # noqa: F811
+def test_a_needless_move_is_a_remark_with_this_installations_remedy(run, words, metadata, step):
     move = {"node": "n2", "at": NOON, "silentS": 3.8, "failoverS": 3, "addresses": ["10.0.0.8"]}
     deployment = obj("apps/v1/Deployment", "controller", spec={"template": pod("controller", "n1")})
     deployment["metadata"] |= metadata
@@ -75,7 +75,7 @@ def test_a_needless_move_is_a_remark_with_this_installations_remedy(run, words, 
 
 
 @pytest.mark.parametrize("is_graceful", [False, True])
-def test_a_rollout_that_withdraws_routes_is_commented_out(run, is_graceful):  # noqa: F811
+def test_a_rollout_that_withdraws_routes_is_commented_out(run, is_graceful):
     move = {"node": "n2", "at": NOON, "silentS": 3.8, "failoverS": 3}
     routed = [bgp_ad(), peer_object(enableGracefulRestart=is_graceful)]
     output = run([*OURS, *routed, facts(gossip={"port": 7946, "needlessMoves": [move]})], "status")
@@ -91,7 +91,7 @@ def test_a_rollout_that_withdraws_routes_is_commented_out(run, is_graceful):  # 
         ("yes", True, "must be"),
     ],
 )
-def test_a_label_without_effect_is_named(run, label, speakers_report, why):  # noqa: F811
+def test_a_label_without_effect_is_named(run, label, speakers_report, why):
     state = obj("metallb.io/v1beta1/ConfigurationState", "controller")
     speaker = facts(gossip={"port": 7946, "reportsSilence": speakers_report})
     labelled = web(labels={"ferrolb.io/drop-dead-endpoints": label})
@@ -100,7 +100,7 @@ def test_a_label_without_effect_is_named(run, label, speakers_report, why):  # n
 
 @pytest.mark.parametrize("words", QUESTIONS)
 @pytest.mark.parametrize(("host", "is_told"), [("n2", False), ("worker", True)])
-def test_a_pod_on_a_node_without_a_speaker_is_not_covered(run, words, host, is_told):  # noqa: F811
+def test_a_pod_on_a_node_without_a_speaker_is_not_covered(run, words, host, is_told):
     service, endpoints = web(labels={"ferrolb.io/drop-dead-endpoints": "true"})
     endpoints["endpoints"][-1]["nodeName"] = host
     speaker = facts(gossip={"port": 7946, "reportsSilence": True})

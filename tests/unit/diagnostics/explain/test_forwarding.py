@@ -2,11 +2,8 @@
 
 import pytest
 from tests.support import cluster
-from tests.unit.diagnostics.explain import test_checks
-from tests.unit.diagnostics.explain.test_checks import OURS, facts, pod
-from tests.unit.diagnostics.explain.test_gossip import COMMANDS, text_of
-
-run = test_checks.run
+from tests.unit.diagnostics.explain.outputs import COMMANDS, text_of
+from tests.unit.diagnostics.explain.saved_objects import OURS, facts, pod
 
 
 def report(node, fault="", *, probed=None, seen="", **fields):

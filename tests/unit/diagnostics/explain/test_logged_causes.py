@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 import pytest
 from tests.fakes.memory_api import MemoryApi
 from tests.fakes.virtual_time import run_virtual
-from tests.unit.diagnostics.explain.test_checks import OURS, pod, waiting
+from tests.unit.diagnostics.explain.saved_objects import OURS, pod, waiting
 
 from ferrolb.diagnostics.collect import Explainer, FileSource, Survey
 from ferrolb.model import ServiceKey

@@ -2,7 +2,7 @@
 
 import pytest
 from tests.support.routing import bgp_ad, parse_routing, peer_object
-from tests.unit.diagnostics.explain.test_checks import DOWN, OURS, facts, run  # noqa: F401
+from tests.unit.diagnostics.explain.saved_objects import DOWN, OURS, facts
 
 from ferrolb.decisions.config import field_condition
 from ferrolb.protocols.bgp import Notification, SessionEnded
@@ -15,7 +15,7 @@ SIGNED = peer_object(passwordSecret={"name": "rakc"})
 
 
 @pytest.fixture
-def explain(run):  # noqa: F811
+def explain(run):
     def explain(peer, *sessions, conditions=()):
         states = [facts(node, sessions=sessions) for node in ("n1", "n2")]
         for state in states:

@@ -7,14 +7,7 @@ from tests.support.checking import codes_of
 from tests.support.cluster import advertisement, pool
 from tests.support.routing import bgp_ad
 from tests.support.second_network import annotated
-from tests.unit.diagnostics.explain.test_checks import (
-    ETH0,
-    ETH1,
-    OURS,
-    facts,
-    run,  # noqa: F401 - a fixture
-    served,
-)
+from tests.unit.diagnostics.explain.saved_objects import ETH0, ETH1, OURS, facts, served
 
 from ferrolb.decisions.config import ANSWER_PING, REPLY_VIA
 
@@ -34,7 +27,7 @@ def nodes(**fields):
 
 
 @pytest.mark.parametrize("words", [("explain", "default/web"), ("preflight", "--fail-on=warning")])
-def test_a_second_network_gets_a_hint_with_the_cure(run, words):  # noqa: F811
+def test_a_second_network_gets_a_hint_with_the_cure(run, words):
     output = run([*SECOND, *nodes()], *words)
     assert output.status == 0
     assert 'the default route on "eth0"' in output.text
@@ -54,7 +47,7 @@ def test_a_second_network_gets_a_hint_with_the_cure(run, words):  # noqa: F811
         ([*OURS, *nodes(interfaces=[ETH0, ETH0 | {"name": "eth1"}])], False),
     ],
 )
-def test_when_replies_take_another_way(run, objects, is_remarked):  # noqa: F811
+def test_when_replies_take_another_way(run, objects, is_remarked):
     codes = codes_of(json.loads(run(objects, "preflight", "-ojson").text))
     assert ("asymmetricReplies" in codes) == is_remarked
 
@@ -72,7 +65,7 @@ def test_when_replies_take_another_way(run, objects, is_remarked):  # noqa: F811
         (VIA, ABLE | {"ovn": {"bridge": "eth1"}}, "routingViaHost"),
     ],
 )
-def test_every_command_names_an_obstacle(run, tmp_path_factory, wish, replies, words):  # noqa: F811
+def test_every_command_names_an_obstacle(run, tmp_path_factory, wish, replies, words):
     cluster = [*SECOND, *nodes(replies=replies)]
     for command in (("explain", "default/web"), ("preflight",), ("status",)):
         assert words in run([*cluster, wish], *command, "-ojson").text
@@ -97,7 +90,7 @@ def ovn_nodes(replies, default="br-ex"):
         ([*OURS, *ovn_nodes(LOCAL_MODE, default="eth1")], True),
     ],
 )
-def test_reply_via_is_advised_only_where_it_works(run, cluster, is_advised):  # noqa: F811
+def test_reply_via_is_advised_only_where_it_works(run, cluster, is_advised):
     assert (REPLY_VIA in run(cluster, "explain", "default/web", "-ojson").text) == is_advised
 
 
@@ -110,7 +103,7 @@ def test_reply_via_is_advised_only_where_it_works(run, cluster, is_advised):  # 
         (SHARED_MODE, "10.2.0.1/24", ["br-ex", "unnumbered"], True),
     ],
 )
-def test_reply_via_on_ovns_bridge_needs_host_routing(run, mode, router, interfaces, works):  # noqa: F811
+def test_reply_via_on_ovns_bridge_needs_host_routing(run, mode, router, interfaces, works):
     wish = annotated(advertisement(interfaces=interfaces), {REPLY_VIA: router})
     said = run([*OURS, wish, *ovn_nodes(mode)], "status", "-ojson").text
     assert ("repliesNotRouted" not in said) == works
@@ -126,7 +119,7 @@ def test_reply_via_on_ovns_bridge_needs_host_routing(run, mode, router, interfac
         (SHARED_MODE, "Local", "10.1.0.8", "10.0.0.1", True),  # on the host's network
     ],
 )
-def test_local_beside_ovns_bridge_needs_host_routing(run, mode, policy, ip, pod_ip, works):  # noqa: F811
+def test_local_beside_ovns_bridge_needs_host_routing(run, mode, policy, ip, pod_ip, works):
     service, endpoints, status = served("web", ip)
     service["spec"]["externalTrafficPolicy"] = policy
     endpoints["endpoints"][0]["addresses"] = [pod_ip]
@@ -135,7 +128,7 @@ def test_local_beside_ovns_bridge_needs_host_routing(run, mode, policy, ip, pod_
         assert ("localNeedsHostRouting" not in run(cluster, *command, "-ojson").text) == works
 
 
-def test_a_failed_ping_is_normal_only_without_the_annotation(run):  # noqa: F811
+def test_a_failed_ping_is_normal_only_without_the_annotation(run):
     def verdict(*objects):
         return run([*OURS, *objects], "explain", "default/web").first
 

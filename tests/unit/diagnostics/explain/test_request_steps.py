@@ -1,53 +1,30 @@
 """What the commands say of a Service that is announced, but perhaps not reached."""
 
-import asyncio
 import json
-from ipaddress import ip_address
 
 import pytest
 from tests.fakes.memory_api import merge
 from tests.support.cluster import node, pool
-from tests.unit.diagnostics.explain import test_checks
-from tests.unit.diagnostics.explain.test_backends import backend
-from tests.unit.diagnostics.explain.test_checks import BARE, ETH0, FULL, OURS, facts, pod, served
-from tests.unit.diagnostics.ui.test_views import Saved
-
-from ferrolb.diagnostics.collect import FileSource, Survey, read_everything
-from ferrolb.diagnostics.explain import (
-    Connection,
-    Examination,
-    Symptom,
-    cluster_status,
-    explain_service,
+from tests.unit.diagnostics.explain.backends import backend
+from tests.unit.diagnostics.explain.request_steps import (
+    COMMANDS,
+    DB,
+    MAC,
+    NO_OVERLAY,
+    SERVICE,
+    SLICE,
+    SOUND,
+    WEB,
+    probed,
 )
-from ferrolb.model import ServiceKey
+from tests.unit.diagnostics.explain.saved_objects import BARE, ETH0, FULL, OURS, facts, pod, served
+from tests.unit.diagnostics.ui.saved_page import Saved
+
+from ferrolb.diagnostics.explain import Symptom
 
 pytestmark = pytest.mark.rule("ASK-1")
 
-run = test_checks.run
 
-KEY = ServiceKey("default", "web")
-WEB, DB = ("10.0.0.8", 80), ("10.0.0.9", 80)
-MAC = "02:00:00:00:00:01"
-SERVICE, SLICE, _ = served("web", WEB[0])
-ON_N2 = SLICE | {"endpoints": [{"addresses": ["10.244.2.5"], "nodeName": "n2"}]}
-COMMANDS = [("explain", "default/web"), ("status", "--fail-on=warning")]
-
-
-def probed(through_n1, through_n2=(), **of_n1):
-    """n1 announces, and the Pod is on n2."""
-    lane = {"version": 4, "pools": ["lan"]}
-    local = lane | dict(through_n2, node="n2", path="local")
-    return [
-        *OURS,
-        ON_N2,
-        facts("n1", lanes=[local], interfaces=[ETH0 | {"mac": MAC}], **of_n1),
-        facts("n2", lanes=[lane | dict(through_n1, node="n1", path="remote")]),
-    ]
-
-
-SOUND = probed({"answered": [WEB]})
-NO_OVERLAY = probed({"silent": [WEB]}, {"answered": [WEB]})
 OLD_REPORT = {"node": "n1", "pool": "lan", "passes": False, "seen": "probes get no answer"}
 
 
@@ -98,19 +75,6 @@ def test_command_and_web_page_show_the_steps_and_a_capture(run, tmp_path):
     for shown in (text, Saved(tmp_path, *NO_OVERLAY).text("service", "default/web")):
         assert "ARP not known; node fails; Pod ok; reply not known" in shown
         assert "on n1: tcpdump -nni any host 10.0.0.8 or host 10.244.2.5" in shown
-
-
-@pytest.fixture
-def connect(tmp_path):
-    def connect(objects, error="", source="10.0.0.99", **fields):
-        (tmp_path / "all.json").write_text(json.dumps({"kind": "List", "items": objects}))
-        decisions = asyncio.run(read_everything(Survey(FileSource(tmp_path))))
-        [ip] = decisions.snapshot.services[KEY].addresses_in_status
-        tried = Connection(ip, 80, 0.0, error, ip_address(source), **fields)
-        explained = explain_service(Examination(decisions), KEY, connections=[tried])
-        return explained, cluster_status(decisions, connections={KEY: tried})
-
-    return connect
 
 
 @pytest.mark.parametrize(("insider", "code"), [("", "works"), ("node n2", "probesUnanswered")])

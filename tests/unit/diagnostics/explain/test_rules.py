@@ -5,51 +5,27 @@ import json
 import pytest
 from tests.fakes.memory_api import merge
 from tests.support.cluster import advertisement, pool
-from tests.unit.diagnostics.explain.test_checks import (
+from tests.unit.diagnostics.explain.annotated_objects import (
+    APART,
+    MODERN,
+    WEB,
+    annotated,
+    holding,
+    lan,
+    modern,
+    status_of,
+)
+from tests.unit.diagnostics.explain.saved_objects import (
     ETH1,
     OURS,
     SECOND,
     facts,
     pod,
-    run,  # noqa: F401 - a fixture
     served,
     waiting,
 )
 
-from ferrolb.decisions.config import SEVERAL_ADDRESSES
-from ferrolb.decisions.election import MARK, Report, with_report
-
 pytestmark = pytest.mark.rule("ASK-1")
-
-
-def annotated(one, **values):
-    names = {f"ferrolb.io/{name.replace('_', '-')}": text for name, text in values.items()}
-    return merge(one, {"metadata": {"annotations": names}})
-
-
-def holding(name, *ips):
-    return {**waiting(name), "status": {"loadBalancer": {"ingress": [{"ip": ip} for ip in ips]}}}
-
-
-def lan(**rules):
-    return annotated(pool("lan", "10.0.0.8/29"), **rules)
-
-
-def modern(at, **fields):
-    gossip = {"port": 7946, "mark": with_report(MARK, PLACING).decode()}
-    return facts(at, gossip=gossip, features=[SEVERAL_ADDRESSES], **fields)
-
-
-def status_of(node, *ips):
-    made = served("web", "")[2]
-    made = merge(made, {"metadata": {"name": f"web-{node}" if node != "n1" else "web"}})
-    return annotated(merge(made, {"status": {"node": node}}), addresses=",".join(ips))
-
-
-PLACING = Report(protocol=1)
-MODERN = [*OURS, lan(), modern("n1"), modern("n2")]
-WEB = annotated(holding("web", "10.0.0.8", "10.0.0.9"), address_count="2")
-APART = [*MODERN, WEB, status_of("n1", "10.0.0.8"), status_of("n2", "10.0.0.9")]
 
 
 def serving(classes, *, speakers):
@@ -59,7 +35,7 @@ def serving(classes, *, speakers):
 
 
 @pytest.fixture
-def ask(run):  # noqa: F811
+def ask(run):
     return lambda objects, *words: json.loads(run(objects, *words, "-ojson").text)
 
 
@@ -77,7 +53,7 @@ def test_service_of_another_class_is_given_one_of_the_list(ask):
     assert '"loadBalancerClass":"a"' in answer["do"][-1]
 
 
-def test_pool_and_address_show_the_rules(run):  # noqa: F811
+def test_pool_and_address_show_the_rules(run):
     objects = [*OURS, lan(exclude="10.0.0.12/30", classes="a,none")]
     assert 'exclude="10.0.0.12/30"' in run(objects, "explain", "pool/lan").text
     assert "leaves it out" in run(objects, "explain", "10.0.0.13").first
@@ -284,7 +260,7 @@ def test_refused_sharing_is_not_called_a_full_pool(ask):
         ("10.1.0.8", [SECOND], "does not list its class"),
     ],
 )
-def test_gateway_that_nobody_announces_fails_the_status(run, ip, changed, words):  # noqa: F811
+def test_gateway_that_nobody_announces_fails_the_status(run, ip, changed, words):
     gateway = merge(holding("gateway", ip), {"spec": {"loadBalancerClass": "gw"}})
     objects = [*MODERN, lan(announce_classes="gw"), gateway, *changed]
     assert words in run(objects, "explain", "default/gateway").first

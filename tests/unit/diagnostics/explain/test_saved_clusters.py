@@ -2,109 +2,45 @@
 
 import json
 import subprocess
-from datetime import UTC, datetime
 
 import pytest
 import yaml
-from tests.support.cluster import advertisement, node, pool, service
+from tests.support.cluster import advertisement, node, pool
 from tests.support.explaining import explain
 from tests.support.routing import bgp_ad, peer_object
 from tests.support.saved import ask_saved
+from tests.unit.diagnostics.explain.healthy_cluster import (
+    HEALTHY,
+    IP,
+    NAMESPACE,
+    THEN,
+    announced,
+    endpoints,
+    event,
+    facts,
+    obj,
+    pod,
+    state,
+    web,
+)
 
 from ferrolb.decisions.config import (
     ClaimantFacts,
     InterfaceFacts,
     KeptFacts,
-    NodeFacts,
     QuestionFacts,
     SessionFacts,
-    facts_condition,
 )
 from ferrolb.diagnostics.report import advice
 from ferrolb.model import EXCLUDE_LABEL
 
 pytestmark = pytest.mark.rule("ASK-1")
 
-IP, NAMESPACE = "192.0.2.10", "metallb-system"
 IPS, SHARE = "metallb.io/loadBalancerIPs", "metallb.io/allow-shared-ip"
 RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
 GOLD = [{"matchLabels": {"tier": "gold"}}]
-THEN = datetime(2026, 1, 1, tzinfo=UTC)
 HOSTILE = "x\x1b[2J\u202e\n'\"; touch made $(touch made) `touch made`"
 METALLB = "quay.io/metallb/speaker:v0.15.2"
-
-
-def obj(kind, name, *, api="metallb.io/v1beta1", namespace=NAMESPACE, labels=None, **content):
-    metadata = {"name": name, "namespace": namespace, "labels": labels or {}}
-    return {"apiVersion": api, "kind": kind, "metadata": metadata, **content}
-
-
-def web(name="web", ip=IP, **spec):
-    made = service(name, **{"clusterIP": "10.96.0.9", "ipFamilies": ["IPv4"], **spec})
-    if ip:
-        made["status"] = {"loadBalancer": {"ingress": [{"ip": one} for one in ip.split()]}}
-        made["metadata"]["annotations"]["metallb.io/ip-allocated-from-pool"] = "lan"
-    return made
-
-
-def pod(component, *arguments, image="ferrolb", waiting="", on="n1"):
-    state = {"waiting": {"reason": waiting}} if waiting else {"running": {}}
-    return obj(
-        "Pod",
-        f"{component}-{on}",
-        api="v1",
-        labels={"app.kubernetes.io/component": component},
-        spec={
-            "nodeName": on,
-            "containers": [{"name": component, "image": image, "args": list(arguments)}],
-        },
-        status={"phase": "Running", "containerStatuses": [{"state": state}]},
-    )
-
-
-def endpoints(*nodes):
-    return obj(
-        "EndpointSlice",
-        "web",
-        api="discovery.k8s.io/v1",
-        namespace="default",
-        labels={"kubernetes.io/service-name": "web"},
-        ports=[{"port": 8080}],
-        endpoints=[{"nodeName": one} for one in nodes],
-    )
-
-
-def announced(by="n1", kind="ServiceL2Status", name="web"):
-    labels = {
-        "metallb.io/node": by,
-        "metallb.io/service-name": "web",
-        "metallb.io/service-namespace": "default",
-    }
-    return obj(
-        kind,
-        name,
-        labels=labels,
-        status={
-            "node": by,
-            "serviceName": "web",
-            "serviceNamespace": "default",
-            "peers": ["router"],
-        },
-    )
-
-
-def state(name, **condition):
-    return obj(
-        "ConfigurationState",
-        name,
-        status={"conditions": [{"type": "any", "status": "False", **condition}]},
-    )
-
-
-def facts(**fields):
-    fields.setdefault("interfaces", (InterfaceFacts(name="eth0", subnets=("192.0.2.0/24",)),))
-    made = facts_condition(NodeFacts(node="n1", version="1", started=THEN, written=THEN, **fields))
-    return state("speaker-n1", type=made.type, status="True", message=made.message)
 
 
 def session(*, subnet="10.99.0.0/24", **fields):
@@ -123,32 +59,6 @@ def session(*, subnet="10.99.0.0/24", **fields):
     )
 
 
-def event(reason, message, at="00:00"):
-    return obj(
-        "Event",
-        reason,
-        api="v1",
-        namespace="default",
-        type="Normal" if reason in {"nodeAssigned", "StatusSettled"} else "Warning",
-        reason=reason,
-        source={"component": "metallb-speaker"},
-        message=message,
-        lastTimestamp=f"2026-01-01T{at}:00Z",
-        involvedObject={"kind": "Service", "namespace": "default", "name": "web"},
-    )
-
-
-HEALTHY = (
-    pool("lan", f"{IP}/31"),
-    advertisement(),
-    node("n1"),
-    pod("controller"),
-    pod("speaker"),
-    web(),
-    endpoints("n1"),
-    announced(),
-    facts(),
-)
 NO_LAYER2 = advertisement(ipAddressPools=["other"])
 BGP = (NO_LAYER2, bgp_ad(), peer_object(), announced(kind="ServiceBGPStatus"), session())
 OF_METALLB = (pod("controller", image=METALLB), pod("speaker", image=METALLB), state("speaker-n1"))

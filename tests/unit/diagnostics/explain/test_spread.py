@@ -3,8 +3,8 @@
 import pytest
 from tests.fakes.memory_api import merge
 from tests.support.cluster import advertisement, node, pool
-from tests.unit.diagnostics.explain.test_checks import run, served  # noqa: F401 - a fixture
-from tests.unit.diagnostics.explain.test_rules import APART, MODERN, annotated
+from tests.unit.diagnostics.explain.annotated_objects import APART, MODERN, annotated
+from tests.unit.diagnostics.explain.saved_objects import served
 
 from ferrolb.diagnostics.explain.service_counts import MAX_EXPLAINED
 from ferrolb.model import EXCLUDE_LABEL
@@ -23,14 +23,14 @@ TWO_ON_N1 = [*MODERN, *served("db", "10.0.0.10")]
 
 
 @pytest.mark.parametrize("annotations", [{}, {"failback": "never"}])
-def test_an_uneven_spread_is_a_remark_with_its_remedy(run, annotations):  # noqa: F811
+def test_an_uneven_spread_is_a_remark_with_its_remedy(run, annotations):
     output = run([*TWO_ON_N1, spread(**annotations)], "status")
     assert output.status == 0
     assert "n1 has 2 and n2 has 0" in output.first
     assert "ferrolb.io/failback=10m" in output.text
 
 
-def test_it_is_found_among_more_services_than_are_explained(run):  # noqa: F811
+def test_it_is_found_among_more_services_than_are_explained(run):
     many = [
         made for n in range(MAX_EXPLAINED) for made in served(f"s{n}", f"10.0.{1 + n % 2}.{n // 2}")
     ]
@@ -49,5 +49,5 @@ EVEN_ENOUGH = {
 
 
 @pytest.mark.parametrize("case", EVEN_ENOUGH)
-def test_no_remark_where_the_remedy_would_change_nothing(run, case):  # noqa: F811
+def test_no_remark_where_the_remedy_would_change_nothing(run, case):
     assert run(EVEN_ENOUGH[case], "status").first.startswith("No fault found")

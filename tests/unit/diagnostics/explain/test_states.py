@@ -1,9 +1,9 @@
 """What `explain` says about an address that is on its way to another node."""
 
-from tests.unit.diagnostics.explain.test_checks import OURS, facts, run  # noqa: F401 - a fixture
+from tests.unit.diagnostics.explain.saved_objects import OURS, facts
 
 
-def test_it_names_the_state_of_this_address_alone(run):  # noqa: F811
+def test_it_names_the_state_of_this_address_alone(run):
     unsettled = [
         {"address": "10.0.0.8", "state": "asking", "reason": "n1 has not agreed"},
         {"address": "10.0.0.9", "state": "leaving"},

@@ -9,19 +9,13 @@ import json
 import click
 import pytest
 from tests.fakes.memory_api import merge
+from tests.support.cluster import pool
 from tests.support.serving import save, text_of
 from tests.support.three_views import three_views
-from tests.unit.diagnostics.explain import test_checks, test_request_steps
-from tests.unit.diagnostics.explain.test_backends import HTTP, backend, policy, web
-from tests.unit.diagnostics.explain.test_checks import OURS, facts, pool, served
-from tests.unit.diagnostics.explain.test_request_steps import (
-    DB,
-    NO_OVERLAY,
-    SLICE,
-    SOUND,
-    WEB,
-    probed,
-)
+from tests.unit.diagnostics.explain.backends import HTTP, backend, policy, web
+from tests.unit.diagnostics.explain.doubtful_services import SILENT_PODS, WRONG_NUMBER
+from tests.unit.diagnostics.explain.request_steps import COMMANDS, DB, NO_OVERLAY, SLICE, SOUND, WEB
+from tests.unit.diagnostics.explain.saved_objects import OURS, facts, served
 
 from ferrolb.diagnostics.collect import FileSource
 from ferrolb.diagnostics.collect.checking import MAX_NAMESPACES
@@ -29,11 +23,7 @@ from ferrolb.diagnostics.explain import MAX_EXPLAINED
 
 pytestmark = pytest.mark.rule("ASK-1", "ASK-30", "UI-1")
 
-run = test_checks.run
-connect = test_request_steps.connect
 
-WRONG_NUMBER = [web(9999), backend(HTTP)]
-SILENT_PODS = probed({"silent": [WEB], "answered": [DB]})
 ONLY_CLIENTS = policy({"from": [{"ipBlock": {"cidr": "192.0.2.0/24"}}]})
 # the fault is about the one address 0.0.0.0, and so not about the Service's
 FAILS_OTHERS = {"port": 7946, "mark": "ferrolb/1 #3 +report +serve *reported:pods:eth0:0.1:"}
@@ -66,7 +56,7 @@ def test_each_view_begins_with_the_verdict(views, objects, verdict, code, exit_s
     assert picture in text_of(seen.html("service"))
 
 
-@pytest.mark.parametrize("words", test_request_steps.COMMANDS)
+@pytest.mark.parametrize("words", COMMANDS)
 def test_a_doubt_is_yellow_until_it_is_ignored(run, words):
     for more, colour in (([], "yellow"), (["--ignore=targetPortNotDeclared"], "green")):
         output = run([*OURS, *WRONG_NUMBER], *words, "--color=always", *more)

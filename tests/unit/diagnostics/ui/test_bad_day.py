@@ -5,10 +5,10 @@ import re
 import pytest
 from tests.support.routing import bfd_object, peer_object
 from tests.support.serving import HOSTILE
-from tests.unit.diagnostics.explain.test_checks import OURS, facts, pod
+from tests.unit.diagnostics.explain.saved_objects import OURS, facts, pod
 from tests.unit.diagnostics.ui import bad_day
 from tests.unit.diagnostics.ui.bad_day import DEAD, FIRST, LAST, SHOP, move, session
-from tests.unit.diagnostics.ui.test_views import Saved
+from tests.unit.diagnostics.ui.saved_page import Saved
 
 from ferrolb.diagnostics.ui.messages import Question, Selection
 from ferrolb.diagnostics.ui.views import VIEWS

@@ -1,13 +1,12 @@
 """The views of `ferrolb ui` on saved clusters."""
 
-import asyncio
 import json
 
 import pytest
 from tests.support.checking import ask
 from tests.support.cluster import node, pool
-from tests.support.serving import save, text_of
-from tests.unit.diagnostics.explain.test_checks import (
+from tests.unit.diagnostics.explain.annotated_objects import annotated
+from tests.unit.diagnostics.explain.saved_objects import (
     FULL,
     OURS,
     assigned,
@@ -16,30 +15,13 @@ from tests.unit.diagnostics.explain.test_checks import (
     served,
     waiting,
 )
-from tests.unit.diagnostics.explain.test_rules import annotated
 from tests.unit.diagnostics.ui.bad_day import rollout
+from tests.unit.diagnostics.ui.saved_page import Saved
 
-from ferrolb.diagnostics.ui.messages import Question
-from ferrolb.diagnostics.ui.reader import Origin, Reader
 from ferrolb.diagnostics.ui.search import search
 from ferrolb.model import EXCLUDE_LABEL
 
 pytestmark = pytest.mark.rule("UI-1")
-
-
-class Saved:
-    def __init__(self, folder, *objects, log=""):
-        self.path, updates = save(folder, list(objects)), []
-        if log:
-            self.path = folder
-            (folder / "speaker.log").write_text(log)
-        origin = Origin(connect=None, adapt=lambda answer: answer, saved=self.path)
-        self.reader = Reader(origin, updates.append)
-        asyncio.run(self.reader.run(lambda: None))
-        self.entries = updates[-1].entries
-
-    def text(self, *question):
-        return text_of(self.reader.html(Question(*question)))
 
 
 def labelled(one):

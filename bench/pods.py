@@ -4,6 +4,9 @@ import time
 from pathlib import Path
 from typing import Final
 
+from tests.support.cluster import Kubectl
+from tests.support.uninstalling import uninstall
+
 from bench.labs import running_lab
 from bench.programs import ROOT, BenchError, has_metallb
 from bench.real_nodes import (
@@ -68,8 +71,10 @@ class _Pods:
 
     def uninstall(self, manifest: Path) -> None:
         """Undo `install`."""
-        for path in (_EXAMPLE, str(manifest)):
-            kubectl(self._lab, "delete", "-f", path, "--ignore-not-found", f"--timeout={WAIT_S}s")
+        lab, timeout = self._lab, f"--timeout={WAIT_S}s"
+        kubectl(lab, "delete", "-f", _EXAMPLE, "--ignore-not-found", timeout)
+        cluster = Kubectl(folder=manifest.parent, kubeconfig=lab.kubeconfig)
+        uninstall(cluster, manifest.read_text(encoding="utf-8"), timeout=timeout)
 
     def top(self) -> dict[str, float]:
         """Return the highest CPU share and working set among the speakers' containers."""

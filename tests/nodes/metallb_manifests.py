@@ -53,7 +53,7 @@ def objects_of(name: str, images: dict[str, str]) -> list[dict[str, Any]]:
     if not name.startswith("operator/"):
         found = [*_read(FOLDER / name)]
     else:
-        found = [*_read(FOLDER / "operator" / OPERATOR), *_read(FOLDER / name)]
+        found = [*_operator_objects(), *_read(FOLDER / name)]
         found = [one for one in found if _is_wanted(one) and not is_frr_k8s(one)]
         if "external" in name:
             found.append(EXTERNAL)
@@ -75,7 +75,7 @@ def frr_k8s_namespace(name: str) -> str:
 
 def operator_itself(images: dict[str, str]) -> list[dict[str, Any]]:
     """Return the objects that install the operator, with `images` in its webhooks' Deployment."""
-    return _with_images([*_read(FOLDER / "operator" / OPERATOR)], images)
+    return _with_images(_operator_objects(), images)
 
 
 def wait_webhooks(cluster: Kubectl) -> None:
@@ -94,6 +94,14 @@ def frr_images() -> list[str]:
     paths = [FOLDER / name for name in listed()]
     found = {one["image"] for path in paths for obj in _read(path) for one in _containers(obj)}
     return sorted(name for name in found if "/frrouting/frr:" in name)
+
+
+def _operator_objects() -> list[dict[str, Any]]:
+    """Unlike MetalLB's other manifests, this one leaves the namespace's label to its user."""
+    objects = [*_read(FOLDER / "operator" / OPERATOR)]
+    (namespace,) = (one for one in objects if one["kind"] == "Namespace")
+    namespace["metadata"]["labels"]["pod-security.kubernetes.io/enforce"] = "privileged"
+    return objects
 
 
 def _with_images(objects: list[dict[str, Any]], images: dict[str, str]) -> list[dict[str, Any]]:

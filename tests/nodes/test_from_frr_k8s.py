@@ -132,7 +132,7 @@ def test_the_router_never_lacks_a_route(network: Network, tmp_path: Path) -> Non
                 lambda one=address: network.sessions().get(one, sessions[one]) != sessions[one],
             )
             network.wait_led(EVERYWHERE, "n1", "n2")
-        terminal.paste(remove)
+        terminal.paste(f"{remove} --wait=false")  # a CRD can stay in deletion for minutes
         wait_until("frr-k8s has ended", lambda: FRR_K8S not in network.kubectl("get", "pods", OURS))
         serve(network, "last", LAST)
         network.wait_led(LAST, "n1", "n2")

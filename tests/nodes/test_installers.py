@@ -12,6 +12,7 @@ from tests.support.cluster import pool, service, wait_until
 from tests.support.installers import FIRST_POOLS, ROOT, Helm, write_overlay
 from tests.support.lab_cluster import LabCluster
 from tests.support.manual import Terminal, documented
+from tests.support.uninstalling import uninstall
 
 pytestmark = pytest.mark.alone
 
@@ -23,11 +24,11 @@ FRESH_POOL = pool("fresh", f"{FRESH}/32", autoAssign=False)
 @pytest.fixture
 def bare(cluster: LabCluster, web: str) -> Iterator[LabCluster]:
     """The nodes without a load balancer; afterwards they have the flat manifest again."""
-    cluster.kubectl("delete", "-f", str(MANIFEST), PATIENCE)
+    uninstall(cluster, MANIFEST.read_text(), timeout=PATIENCE)
     cluster.wait_silent(web)
     yield cluster
     cluster.kubectl("delete", "service", "fresh", "--ignore-not-found")
-    cluster.kubectl("delete", "-f", str(MANIFEST), "--ignore-not-found", PATIENCE)
+    uninstall(cluster, MANIFEST.read_text(), timeout=PATIENCE)
     cluster.kubectl("apply", "-f", str(MANIFEST))
     wait_installed(cluster)
     cluster.apply(*WEB_POOL)
@@ -104,4 +105,4 @@ def test_kustomize_with_components_serves_traffic(bare, tmp_path):
         assert_works(bare)
         assert bare.kubectl("diff", "-k", overlay) == ""
     finally:
-        bare.kubectl("delete", "-k", overlay, "--ignore-not-found", PATIENCE)
+        uninstall(bare, bare.kubectl("kustomize", overlay), timeout=PATIENCE)

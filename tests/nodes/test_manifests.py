@@ -33,6 +33,7 @@ from tests.support.metallb_published import MISSING, NEWEST
 from tests.support.repetitions import IS_LONG
 from tests.support.routing import bgp_ad, peer_object
 from tests.support.scraping import scraper
+from tests.support.uninstalling import uninstall
 
 from ferrolb.sandbox.demo import routers
 
@@ -55,7 +56,7 @@ def bare(cluster: LabCluster, web: str) -> Iterator[LabCluster]:
     if not NAMES:
         pytest.skip(MISSING)
     forget_services(cluster)
-    cluster.kubectl("delete", "-f", str(MANIFEST), PATIENCE)
+    uninstall(cluster, MANIFEST.read_text(), timeout=PATIENCE)
     yield cluster
     cluster.kubectl("apply", "-f", str(MANIFEST))
     wait_installed(cluster)
@@ -94,7 +95,7 @@ def installed(bare: LabCluster, name: str, request: pytest.FixtureRequest) -> It
         yield bare
     finally:
         forget_services(bare)
-        bare.kubectl("delete", "--ignore-not-found", "-f", "-", PATIENCE, stdin=text)
+        uninstall(bare, text, timeout=PATIENCE)
 
 
 @pytest.fixture
@@ -106,7 +107,7 @@ def operator(bare: LabCluster) -> Iterator[LabCluster]:
     yield bare
     forget_services(bare)
     bare.kubectl("delete", "-n=metallb-system", "metallb", "--all")
-    bare.kubectl("delete", "--ignore-not-found", "-f", "-", PATIENCE, stdin=text)
+    uninstall(bare, text, timeout=PATIENCE)
 
 
 def load_image(cluster: LabCluster, archive: str) -> None:

@@ -3,12 +3,13 @@
 import pytest
 from tests.nodes.conftest import MANIFEST, PATIENCE, wait_installed
 from tests.nodes.traffic import WEB_POOL
+from tests.support.uninstalling import uninstall
 
 pytestmark = pytest.mark.alone
 
 
 def test_removal_leaves_nothing_but_addresses_in_services(cluster, web):
-    cluster.kubectl("delete", "-f", str(MANIFEST), PATIENCE)
+    uninstall(cluster, MANIFEST.read_text(), timeout=PATIENCE)
     assert cluster.kubectl("get", "-f", str(MANIFEST), "--ignore-not-found") == ""
     kinds = "namespaces,customresourcedefinitions,clusterroles,clusterrolebindings,priorityclasses"
     hooks = "validatingwebhookconfigurations,mutatingwebhookconfigurations,apiservices"

@@ -13,6 +13,7 @@ from tests.support.installers import Helm
 from tests.support.lab_cluster import FAILOVER_S
 from tests.support.lab_router import FAR, ROUTER, RoutedCluster, web
 from tests.support.routing import bgp_ad, peer_object
+from tests.support.uninstalling import uninstall
 
 from ferrolb.sandbox.lab import ProxyMode, holding
 
@@ -125,7 +126,7 @@ def test_an_address_leaves_a_node_without_power(cluster):
 
 def test_the_chart_serves_a_client_with_two_controllers_and_webhooks(cluster):
     cluster.kubectl("delete", "service", "web")
-    cluster.kubectl("delete", "-f", str(MANIFEST), PATIENCE)
+    uninstall(cluster, MANIFEST.read_text(), timeout=PATIENCE)
     cluster.wait_silent(WEB)
     helm = Helm(major=3, kubeconfig=cluster.kubeconfig)
     chart = IMAGE.with_name("ferrolb-chart")

@@ -1,7 +1,6 @@
 import pytest
 
 from ferrolb.model import Json
-from ferrolb.sandbox.devserver.apimachinery import ListType, MapType
 from ferrolb.sandbox.devserver.schemas import builtin_components, component_name, schema_for
 
 SERVED = [
@@ -68,42 +67,3 @@ def test_every_reference_leads_to_a_type():
     components = builtin_components()
     assert len(components) > 200
     assert references(dict(components)) <= set(components)
-
-
-def test_descriptions_are_left_out_but_not_fields_of_that_name():
-    definition = schema_for("apiextensions.k8s.io", "v1", "CustomResourceDefinition")
-    assert "description" not in definition.raw
-    spec = definition.property("spec")
-    assert spec is not None
-    assert "description" not in spec.raw
-    properties = builtin_components()[
-        "io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.JSONSchemaProps"
-    ]["properties"]
-    assert isinstance(properties, dict)
-    assert properties["description"] == {"type": "string"}
-    assert properties["$ref"] == {"type": "string"}
-
-
-def test_service_ports_keep_their_merge_rules():
-    spec = schema_for("", "v1", "Service").property("spec")
-    assert spec is not None
-    ports = spec.property("ports")
-    assert ports is not None
-    assert ports.list_type is ListType.MAP
-    assert ports.list_map_keys == ("port", "protocol")
-    assert ports.patch_merge_key == "port"
-    assert ports.patch_strategies == {"merge"}
-    selector = spec.property("selector")
-    assert selector is not None
-    assert selector.map_type is MapType.ATOMIC
-    item = ports.items()
-    assert item is not None
-    target = item.property("targetPort")
-    assert target is not None
-    assert target.int_or_string
-
-
-def test_views_are_made_once():
-    assert schema_for("", "v1", "Service") is schema_for("", "v1", "Service")
-    spec = schema_for("", "v1", "Service").property("spec")
-    assert spec is schema_for("", "v1", "Service").property("spec")

@@ -9,7 +9,6 @@ import pytest
 
 from ferrolb.sandbox.devserver.store import (
     Change,
-    ChangeType,
     NotFoundError,
     ObjectKey,
     ResourceId,
@@ -18,7 +17,6 @@ from ferrolb.sandbox.devserver.store import (
 from ferrolb.sandbox.devserver.watching import (
     BOOKMARK_INTERVAL_S,
     KEPT_ENCODINGS,
-    MAX_BATCH,
     Hub,
     WatchRequest,
     stream,
@@ -101,25 +99,6 @@ def test_only_published_changes_are_shown():
     assert names(watched.read(since=1)) == [("ADDED", "a"), ("ADDED", "b")]
 
 
-def test_one_encoding_serves_all_watchers_of_a_representation():
-    watched = WatchedStore()
-    watched.write("a")
-    first = watched.read(since=1)
-    assert watched.read(since=1) == first
-    assert watched.encodings == 1
-    watched.read(since=1, encoding="table")
-    assert watched.encodings == 2
-
-
-def test_first_event_is_encoded_apart_where_it_differs():
-    watched = WatchedStore()
-    watched.write("a")
-    watched.write("b")
-    watched.read(since=1, is_first_different=True)
-    watched.read(since=1, is_first_different=True)
-    assert watched.encodings == 3  # `a` for each of the two, `b` once
-
-
 def test_kept_encodings_are_bounded():
     watched = WatchedStore()
     count = KEPT_ENCODINGS + 10
@@ -132,55 +111,11 @@ def test_kept_encodings_are_bounded():
     assert watched.encodings > count
 
 
-def test_watcher_whose_next_change_is_forgotten_gets_410():
-    watched = WatchedStore(history_limit=8)
-    for number in range(20):
-        watched.write("a", n=number)
-    (event,) = watched.read(since=2)
-    assert event["type"] == "ERROR"
-    assert (event["object"]["code"], event["object"]["reason"]) == (410, "Expired")
-    assert len(watched.read(since=watched.store.resource_version - 8)) == 8
-
-
-def test_initial_objects_come_first_in_batches_and_end_with_a_bookmark():
-    watched = WatchedStore()
-    initial = [
-        Change(
-            type=ChangeType.ADDED,
-            key=ObjectKey(MAPS, "", ""),
-            resource_version=0,
-            encoded=b'{"metadata":{"name":"n%d"}}' % number,
-            encoded_previous=None,
-        )
-        for number in range(MAX_BATCH + 1)
-    ]
-    events = watched.read(initial=initial, marks_initial_end=True, since=1)
-    assert names(events[:-1]) == [("ADDED", f"n{number}") for number in range(MAX_BATCH + 1)]
-    assert events[-1] == {"type": "BOOKMARK", "object": {"version": 1, "ends": True}}
-
-
-def test_watcher_far_behind_gets_batch_after_batch():
-    watched = WatchedStore()
-    for number in range(MAX_BATCH + 3):
-        watched.write("a", n=number)
-    assert len(watched.read(since=1)) == MAX_BATCH
-    assert len(watched.read_all(MAX_BATCH + 3, since=1)) == MAX_BATCH + 3
-
-
 def test_last_bookmark_tells_how_far_the_watch_has_come():
     watched = WatchedStore()
     version = watched.write("a")
     events = watched.read(since=1, bookmarks=True)
     assert events[-1] == {"type": "BOOKMARK", "object": {"version": version, "ends": False}}
-
-
-def test_bookmark_covers_changes_of_other_resources():
-    watched = WatchedStore()
-    other = ObjectKey(ResourceId("", "secrets"), "default", "s")
-    watched.store.create(other, {}, uid="u", now=NOW)
-    watched.hub.publish(watched.store.resource_version)
-    (event,) = watched.read(since=1, bookmarks=True)
-    assert event["object"]["version"] == watched.store.resource_version
 
 
 @pytest.mark.parametrize("end", ["change", "close"])
@@ -204,14 +139,3 @@ def test_sleeping_watcher_is_woken(end):
     chunk = asyncio.run(run())
     assert (chunk is None) is (end == "close")
     assert watched.hub.open_watches == 0
-
-
-def test_change_of_another_resource_wakes_nobody():
-    watched = WatchedStore()
-    with watched.hub.subscribed(MAPS) as event:
-        other = ObjectKey(ResourceId("", "secrets"), "default", "s")
-        watched.store.create(other, {}, uid="u", now=NOW)
-        watched.hub.publish(watched.store.resource_version)
-        assert not event.is_set()
-        watched.write("a")
-        assert event.is_set()

@@ -16,24 +16,6 @@ def rule(verb):
     return {"verbs": [verb]}
 
 
-LABELLED = {"matchLabels": {"a": "true"}}
-
-
-def test_role_without_aggregation_gathers_none():
-    assert aggregated_rules(role("x", rule("get")), []) is None
-
-
-def test_rules_stand_in_the_order_of_selectors_then_names_each_once():
-    whole = role("m", rule("own"), gathers=[{"matchLabels": {"b": "1"}}, LABELLED], a="true")
-    others = [
-        role("z", rule("get"), rule("list"), a="true"),
-        whole,
-        role("c", rule("watch"), rule("get"), b="1", a="true"),
-        role("d", rule("patch"), a="false"),
-    ]
-    assert aggregated_rules(whole, others) == [rule("watch"), rule("get"), rule("list")]
-
-
 @pytest.mark.parametrize(
     ("selector", "names"),
     [

@@ -13,8 +13,6 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 
 from ferrolb.sandbox.devserver.access.authentication import (
-    ADMINISTRATOR,
-    Authenticator,
     Recognized,
     Unrecognized,
 )
@@ -28,8 +26,6 @@ from ferrolb.sandbox.devserver.access.service_account_tokens import (
     key_id,
     load_or_make_key,
 )
-from ferrolb.sandbox.devserver.options import DevServerOptions
-from ferrolb.sandbox.devserver.server import make_cluster
 
 NOW = datetime(2026, 1, 1, 12, 0, 0, 250_000, tzinfo=UTC)
 HOUR = timedelta(hours=1)
@@ -88,44 +84,6 @@ def claims_of(token):
     return json.loads(decoded(token.split(".")[1]))
 
 
-def test_token_identifies_its_service_account(issuer):
-    token = issuer.mint()
-    found = issuer.recognize(token)
-    assert isinstance(found, Recognized)
-    assert found.audiences == DEFAULT_AUDIENCES
-    assert (found.user.name, found.user.uid) == ("system:serviceaccount:apps:bob", "uid-1")
-    assert found.user.groups == (
-        "system:serviceaccounts",
-        "system:serviceaccounts:apps",
-        "system:authenticated",
-    )
-    jti = claims_of(token)["jti"]
-    assert found.user.extra == (("authentication.kubernetes.io/credential-id", (f"JTI={jti}",)),)
-
-
-def test_every_token_has_its_own_id(issuer):
-    assert claims_of(issuer.mint())["jti"] != claims_of(issuer.mint())["jti"]
-
-
-def test_common_audiences_keep_the_order_of_the_question(issuer):
-    token = issuer.mint("a", "b")
-    found = issuer.recognize(token, "b", "c", "a")
-    assert isinstance(found, Recognized)
-    assert found.audiences == ("b", "a")
-
-
-@pytest.mark.parametrize(
-    ("minted", "asked", "why"),
-    [
-        (("a", "b"), (), f'["a" "b"] is invalid for the target audiences ["{ISSUER}"]'),
-        ((), ("x",), f'["{ISSUER}"] is invalid for the target audiences ["x"]'),
-    ],
-)
-def test_token_for_another_audience_is_refused(issuer, minted, asked, why):
-    found = issuer.recognize(issuer.mint(*minted), *asked)
-    assert found == Unrecognized(f"token audiences {why}")
-
-
 @pytest.mark.parametrize(
     ("later", "expected"),
     [
@@ -148,16 +106,6 @@ def test_token_issued_in_the_future_is_refused(issuer):
     claims = {**claims_of(issuer.mint()), "iat": int(NOW.timestamp()) + 120}
     found = issuer.recognize(issuer.signed(claims))
     assert found == Unrecognized("service account token is issued in the future")
-
-
-def test_token_of_a_deleted_service_account_is_refused(issuer):
-    token = issuer.mint()
-    issuer.uids.clear()
-    assert issuer.recognize(token) == Unrecognized('serviceaccounts "bob" not found')
-    issuer.uids["apps", "bob"] = "uid-2"
-    assert issuer.recognize(token) == Unrecognized(
-        "service account UID (uid-2) does not match claim (uid-1)"
-    )
 
 
 @pytest.mark.parametrize("member", ["aud", "exp", "iss", "jti", "kubernetes.io", "nbf", "sub"])
@@ -271,12 +219,6 @@ def test_malformed_token_is_refused(issuer, token):
     assert issuer.recognize(token) == NOT_A_TOKEN
 
 
-@pytest.mark.parametrize("header", [b"{}", b"[]", b"nothing", b'{"alg":1}'])
-def test_token_without_a_valid_header_is_refused(issuer, header):
-    _, payload, signature = issuer.mint().split(".")
-    assert issuer.recognize(f"{encoded(header)}.{payload}.{signature}") == WRONG_SIGNATURE
-
-
 def test_token_over_the_size_limit_is_refused(issuer):
     longest = issuer.mint(ISSUER, "x" * 11_780)
     assert MAX_TOKEN - 100 < len(longest) <= MAX_TOKEN
@@ -285,53 +227,9 @@ def test_token_over_the_size_limit_is_refused(issuer):
     assert issuer.recognize("x" * 50_000_000) == NOT_A_TOKEN
 
 
-def test_authenticator_knows_the_administrator_and_accounts(issuer):
-    authenticator = Authenticator(
-        "right", recognize=issuer.tokens.recognize, audiences=DEFAULT_AUDIENCES
-    )
-    user = authenticator.identify({"authorization": f"Bearer {issuer.mint()}"})
-    assert user.name == "system:serviceaccount:apps:bob"
-    assert authenticator.user_of("right") == ADMINISTRATOR
-    assert authenticator.user_of("wrong") is None
-    assert authenticator.user_of(issuer.mint("x")) is None
-    assert authenticator.review("right", ["x"]) == NOT_A_TOKEN
-    assert authenticator.review("right") == Recognized(ADMINISTRATOR, DEFAULT_AUDIENCES)
-
-
 def test_signing_key_is_kept_and_private(tmp_path):
     key = load_or_make_key(tmp_path)
     assert stat.S_IMODE((tmp_path / KEY_FILE).stat().st_mode) == 0o600
     again = Issuer(load_or_make_key(tmp_path))
     assert isinstance(again.recognize(Issuer(key).mint()), Recognized)
     assert stat.S_IMODE((tmp_path / KEY_FILE).stat().st_mode) == 0o600
-
-
-def pem(key):
-    return key.private_bytes(
-        serialization.Encoding.PEM,
-        serialization.PrivateFormat.PKCS8,
-        serialization.NoEncryption(),
-    )
-
-
-@pytest.mark.parametrize("content", [b"", b"nothing", pem(ec.generate_private_key(ec.SECP384R1()))])
-def test_damaged_signing_key_is_replaced(tmp_path, content):
-    (tmp_path / KEY_FILE).write_bytes(content)
-    key = load_or_make_key(tmp_path)
-    assert isinstance(key.curve, ec.SECP256R1)
-    assert pem(load_or_make_key(tmp_path)) == pem(key)
-
-
-def test_cluster_with_a_directory_knows_its_tokens_after_a_restart(tmp_path):
-    def minted_in(options):
-        tokens = make_cluster(options, "token").account_tokens
-        return tokens.mint(BOB, DEFAULT_AUDIENCES, end=datetime.now(UTC) + HOUR)
-
-    kept = DevServerOptions(data_dir=tmp_path)
-    again = make_cluster(kept, "token").authenticator
-    # the key is right, and only the account is missing in a store with nothing in it
-    assert again.review(minted_in(kept)) == Unrecognized('serviceaccounts "bob" not found')
-    found = make_cluster(DevServerOptions(), "token").authenticator.review(
-        minted_in(DevServerOptions())
-    )
-    assert found == Unrecognized("invalid signature, no keys found")

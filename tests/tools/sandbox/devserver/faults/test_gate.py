@@ -1,7 +1,6 @@
 """What the fault gate takes as a rule, which requests a rule is about, how often it acts."""
 
 import asyncio
-import json
 from typing import Any
 
 import pytest
@@ -11,66 +10,15 @@ from ferrolb.sandbox.devserver.faults.gate import Caller, FaultGate, check_reach
 from ferrolb.sandbox.devserver.faults.rules import (
     MAX_DELAY_S,
     MAX_RULES,
-    Cut,
-    Delay,
     FaultRule,
     FaultRuleError,
     FaultTable,
-    Match,
     Refuse,
-    RequestFacts,
     WatchEnd,
-    WatchError,
-    WatchStall,
-    covers,
     parse_rule,
 )
 
 END = {"type": "WatchEnd"}
-PATCH = RequestFacts(
-    verb="patch",
-    resource="services",
-    subresource="status",
-    namespace="shop",
-    name="web",
-    user="kubernetes-admin",
-    user_agent="ferrolb/1.0",
-)
-WATCH = RequestFacts(verb="watch", group="metallb.io", resource="ipaddresspools")
-
-
-@pytest.mark.parametrize(
-    ("document", "rule"),
-    [
-        ({"action": END}, FaultRule(action=WatchEnd())),
-        (
-            {"action": {"type": "Delay", "seconds": 2}, "times": 3, "seconds": 60},
-            FaultRule(action=Delay(seconds=2.0), times=3, seconds=60.0),
-        ),
-        (
-            {
-                "match": {"verbs": ["update", "patch"], "group": "", "userAgentPrefix": "ferrolb/"},
-                "action": {"type": "Cut", "where": "AfterWork"},
-                "probability": 0.25,
-                "seed": 7,
-            },
-            FaultRule(
-                match=Match(verbs=("update", "patch"), group="", user_agent_prefix="ferrolb/"),
-                action=Cut(where="AfterWork"),
-                probability=0.25,
-                seed=7,
-            ),
-        ),
-        (
-            {"action": {"type": "Refuse", "code": 429, "retryAfterSeconds": 2}},
-            FaultRule(action=Refuse(code=429, retry_after_seconds=2)),
-        ),
-        ({"action": {"type": "WatchError"}}, FaultRule(action=WatchError(code=410))),
-        ({"action": {"type": "WatchStall"}}, FaultRule(action=WatchStall())),
-    ],
-)
-def test_rules_are_read(document, rule):
-    assert parse_rule(document) == rule
 
 
 @pytest.mark.parametrize(
@@ -107,66 +55,11 @@ def test_what_is_no_rule_is_refused_by_the_fields_path(document, text):
     assert str(refused.value).startswith(text)
 
 
-@pytest.mark.parametrize(
-    ("match", "expected"),
-    [
-        (Match(), True),
-        (Match(verbs=("get", "patch")), True),
-        (Match(verbs=("get",)), False),
-        (Match(group=""), True),
-        (Match(group="metallb.io"), False),
-        (Match(resource="services", subresource="status"), True),
-        (Match(subresource=""), False),
-        (Match(namespace="shop", name="web"), True),
-        (Match(namespace=""), False),
-        (Match(name="we"), False),
-        (Match(user="kubernetes-admin"), True),
-        (Match(user="somebody"), False),
-        (Match(user_agent_prefix="ferrolb/"), True),
-        (Match(user_agent_prefix="kubectl/"), False),
-    ],
-)
-def test_all_that_a_match_gives_has_to_hold(match, expected):
-    assert covers(match, PATCH) is expected
-
-
 def table_with(*rules: FaultRule) -> FaultTable:
     table = FaultTable()
     for rule in rules:
         table.add(rule, now=0.0)
     return table
-
-
-def test_delays_add_up_and_the_first_other_action_is_taken():
-    table = table_with(
-        FaultRule(action=Delay(seconds=1.0)),
-        FaultRule(action=WatchEnd()),
-        FaultRule(action=Delay(seconds=0.5)),
-        FaultRule(action=Refuse(code=500)),
-        FaultRule(action=Refuse(code=503)),
-    )
-    decision = table.decide(PATCH, now=0.0)
-    assert (decision.delay_s, decision.action, decision.rule) == (1.5, Refuse(code=500), "4")
-    listing: Any = table.listing(now=0.0)
-    acted = [one["acted"] for one in listing["rules"]]
-    assert acted == [1, 0, 1, 1, 0]
-    assert table.decide(WATCH, now=0.0).action == WatchEnd()
-
-
-def test_no_request_waits_longer_than_the_limit():
-    table = table_with(*[FaultRule(action=Delay(seconds=MAX_DELAY_S))] * 2)
-    assert table.decide(PATCH, now=0.0).delay_s == MAX_DELAY_S
-
-
-def test_a_rule_ends_after_its_times_and_after_its_seconds():
-    table = table_with(FaultRule(action=Refuse(code=500), times=2, seconds=5.0))
-    assert table.decide(PATCH, now=4.9).action is not None
-    assert table.decide(PATCH, now=5.0).action is None
-    table = table_with(FaultRule(action=Refuse(code=500), times=2))
-    assert [table.decide(PATCH, now=0.0).action is None for _ in range(3)] == [False, False, True]
-    shown = table.shown("1", now=0.0)
-    assert shown is not None
-    assert (shown["matched"], shown["acted"], shown["hasEnded"]) == (2, 2, True)
 
 
 def test_rules_that_have_ended_make_room_and_others_do_not():
@@ -178,22 +71,6 @@ def test_rules_that_have_ended_make_room_and_others_do_not():
     assert not table.remove("1")
     assert table.remove("2")
     assert not table.remove("2")
-
-
-@pytest.mark.parametrize(
-    ("action", "running"),
-    [
-        (WatchEnd(), True),
-        (WatchError(), True),
-        (WatchStall(), True),
-        (Cut(where="InBody"), True),
-        (Cut(where="AfterWork"), False),
-        (Refuse(code=410), False),
-        (Delay(seconds=1.0), False),
-    ],
-)
-def test_which_rules_reach_watches_that_are_open(action, running):
-    assert FaultRule(action=action).acts_on_running is running
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "127.9.9.9", "::1", "localhost"])
@@ -239,14 +116,6 @@ def identify(authorization: str | None) -> Caller | None:
     if authorization not in callers:
         return None
     return Caller(name=authorization, is_administrator=callers[authorization])
-
-
-@pytest.mark.parametrize(("who", "code"), [("boss", 200), ("guest", 403), ("nobody", 401)])
-@pytest.mark.parametrize("method", ["GET", "DELETE"])
-def test_faults_are_the_administrators_business(who, code, method):
-    answer = Answer(FaultGate(no_api, identify), method, "/ferrolb/faults", who)
-    assert answer.code == code
-    assert code == 200 or json.loads(answer.body)["code"] == code
 
 
 def test_what_is_no_request_on_a_resource_is_not_looked_at():

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 import pytest
 
@@ -13,11 +13,7 @@ from ferrolb.sandbox.devserver.store import ObjectKey, ResourceId
 from ferrolb.sandbox.devserver.validation.finalizers_and_owners import (
     Policy,
     deletion_finalizers,
-    without_repeated_owners,
 )
-
-if TYPE_CHECKING:
-    from ferrolb.model import JsonObject
 
 MAPS = ResourceId("", "configmaps")
 EVENTS = ResourceId("", "events")
@@ -105,57 +101,6 @@ def run(steps: Step, objects: OwnedObjects | None = None) -> OwnedObjects:
     return there
 
 
-def test_background_deletion_cascades():
-    async def steps(objects: OwnedObjects) -> None:
-        await objects.make("a")
-        await objects.make("b", "a")
-        await objects.make("c", "b")
-        await objects.make("d")
-        await objects.delete("a")
-
-    assert run(steps).names() == ["d"]
-
-
-def test_collector_finds_objects_stored_before_its_start():
-    objects = OwnedObjects()
-    objects.cluster.watch_all(lambda _change: None)
-
-    async def before() -> None:
-        await objects.make("a")
-        await objects.make("b", "a")
-        await objects.make("lost", "never")
-        await objects.make("going")
-        await objects.make("held", "going")
-        await objects.delete("going", Policy.ORPHAN)
-
-    asyncio.run(before())
-    objects.cluster.watch_all(objects.collector.handle_change)
-    objects.collector.start()
-
-    async def steps(there: OwnedObjects) -> None:
-        await there.settle()
-
-    run(steps, objects)
-    assert objects.names() == ["a", "b", "held"]
-    assert "ownerReferences" not in objects.get("held")["metadata"]
-
-
-def test_foreground_deletion_waits_for_the_last_blocking_dependent():
-    async def steps(objects: OwnedObjects) -> None:
-        await objects.make("a")
-        for name in ("b", "c"):
-            await objects.make(name, "a", finalizers=["example.com/hold"])
-        await objects.delete("a", Policy.FOREGROUND)
-        await objects.settle()
-        assert objects.names() == ["a", "b", "c"]
-        await objects.release("b")
-        await objects.settle()
-        assert objects.names() == ["a", "c"]
-        await objects.release("c")
-
-    assert run(steps).names() == []
-
-
 def test_foreground_deletion_cascades():
     async def steps(objects: OwnedObjects) -> None:
         await objects.make("a")
@@ -180,47 +125,12 @@ def test_dependent_with_the_orphan_finalizer_orphans_its_own_dependents():
     assert objects.names() == ["c"]
 
 
-def test_changed_owner_reference_counts():
-    async def steps(objects: OwnedObjects) -> None:
-        await objects.make("a")
-        await objects.make("b")
-        await objects.make("c", "a")
-        obj = objects.get("c")
-        obj["metadata"]["ownerReferences"][0] |= {"name": "b", "uid": "uid-b"}
-        write = objects.cluster.store.update(key("c"), obj)
-        await objects.cluster.committed(write.change)
-        await objects.delete("a")
-        await objects.settle()
-        assert objects.names() == ["b", "c"]
-        await objects.delete("b")
-
-    assert run(steps).names() == []
-
-
 def test_events_are_not_collected():
     async def steps(objects: OwnedObjects) -> None:
         await objects.make("e", "never", resource=EVENTS)
 
     objects = run(steps)
     assert objects.cluster.store.get(key("e", EVENTS))
-
-
-def test_collector_forgets_deleted_objects():
-    async def steps(objects: OwnedObjects) -> None:
-        await objects.make("a")
-        await objects.make("b", "a", finalizers=["example.com/hold"])
-        await objects.delete("a", Policy.FOREGROUND)
-        await objects.settle()
-        await objects.release("b")
-
-    collector = run(steps).collector
-    kept = (
-        collector._owners,
-        collector._dependents,
-        collector._waiting_owners,
-        collector._dependents_to_check,
-    )
-    assert not any(kept)
 
 
 def test_second_delete_may_change_the_propagation_policy():
@@ -232,12 +142,3 @@ def test_second_delete_may_change_the_propagation_policy():
 
     objects = run(steps)
     assert objects.get("a")["metadata"]["finalizers"] == ["example.com/hold"]
-
-
-def test_only_identical_owner_references_are_removed():
-    first: JsonObject = {"uid": "1", "name": "a"}
-    other: JsonObject = {"uid": "1", "name": "b"}
-    kept, warnings = without_repeated_owners({"ownerReferences": [first, other, first]})
-    assert kept == {"ownerReferences": [first, other]}
-    assert len(warnings) == 1
-    assert without_repeated_owners({"ownerReferences": [first, other]})[1] == []

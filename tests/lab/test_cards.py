@@ -14,7 +14,7 @@ from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import SHORT_GRACE, LabCluster
 from tests.support.repetitions import IS_LONG
 
-from ferrolb.decisions.announce import PROXY_WAIT_S
+from ferrolb.decisions.announce.reporting import PROXY_WAIT_S
 from ferrolb.decisions.election import elect
 from ferrolb.sandbox.lab import Lab, LabOptions
 

@@ -6,7 +6,8 @@ import random
 import pytest
 from tests.support.repetitions import examples
 
-from ferrolb.diagnostics.collect import SurveyError, parse_documents
+from ferrolb.diagnostics.collect import SurveyError
+from ferrolb.diagnostics.collect.documents import parse_documents
 
 pytestmark = pytest.mark.rule("PLAN-2")
 

@@ -24,7 +24,8 @@ from tests.support.ownership.nodes import (
 )
 from tests.support.ownership.process import Process
 
-from ferrolb.decisions.announce import Sharers, addresses_of, keyed_parts
+from ferrolb.decisions.announce import Sharers, addresses_of
+from ferrolb.decisions.announce.parts import keyed_parts
 from ferrolb.decisions.election import PROTOCOL, Rules, elect
 from ferrolb.decisions.failover import Speaker
 from ferrolb.decisions.failover.announcement import Announcement

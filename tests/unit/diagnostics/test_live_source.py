@@ -6,7 +6,7 @@ from contextlib import contextmanager
 import pytest
 from tests.fakes.memory_api import MemoryApi
 
-from ferrolb.diagnostics.collect import LiveSource
+from ferrolb.diagnostics.collect.live import LiveSource
 from ferrolb.diagnostics.collect.source import Query
 from ferrolb.platform.kube import SERVICES, NotFoundError
 

@@ -10,21 +10,14 @@ from tests.support.announcing import A_WINS, B_WINS, A, B, C, ad, match, prefer
 from tests.support.builders import make_service
 from tests.support.config_objects import NAMESPACE, pool_object
 
-from ferrolb.decisions.announce import (
-    ADVERTISEMENT_HOLD_S,
-    HOLD_S,
-    MAX_FORMER,
-    Announce,
-    View,
-    decide,
-)
+from ferrolb.decisions.announce import HOLD_S, MAX_FORMER, Announce, View, decide
 from ferrolb.decisions.config import NODES, PLACEMENT
 from ferrolb.decisions.election import (
     CURRENT_RULES,
     METALLB_RULES,
     Rules,
 )
-from ferrolb.model import TAKEAWAY_DELAY_S, Endpoints, Fitness
+from ferrolb.model import ADVERTISEMENT_HOLD_S, TAKEAWAY_DELAY_S, Endpoints, Fitness
 from ferrolb.platform.kube import ObjectKey, decode_node, decode_raw
 from ferrolb.platform.telemetry import ClientMetrics, new_registry
 from ferrolb.protocols.arp_ndp import segment_of

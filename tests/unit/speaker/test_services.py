@@ -13,7 +13,7 @@ from tests.support.announcing_speaker import IP, KEY, NODE, OTHER_IP, Announcing
 from tests.support.config_objects import pool_object
 from tests.support.frames import interface_of
 
-from ferrolb.decisions.announce import ADVERTISEMENT_HOLD_S, Former
+from ferrolb.decisions.announce import Former
 from ferrolb.decisions.config import (
     AcceptedAdvertisements,
     AdvertisementObjects,
@@ -21,6 +21,7 @@ from ferrolb.decisions.config import (
 )
 from ferrolb.decisions.failover.steps import FORBIDDEN_S, YIELD_S
 from ferrolb.model import (
+    ADVERTISEMENT_HOLD_S,
     EXCLUDE_LABEL,
     InterfaceRule,
     MacAddress,

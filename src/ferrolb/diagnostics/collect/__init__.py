@@ -6,9 +6,8 @@ from ferrolb.diagnostics.collect.api import ApiSource
 from ferrolb.diagnostics.collect.archive import STEM as ARCHIVE_STEM
 from ferrolb.diagnostics.collect.changes import read_change
 from ferrolb.diagnostics.collect.checking import ask_preflight, ask_status, read_everything
-from ferrolb.diagnostics.collect.documents import parse_documents
 from ferrolb.diagnostics.collect.explaining import Explainer
-from ferrolb.diagnostics.collect.files import FileSource, open_saved, read_documents
+from ferrolb.diagnostics.collect.files import FileSource, open_saved
 from ferrolb.diagnostics.collect.following import follow_answers
 from ferrolb.diagnostics.collect.gathering import Gathered, gather
 from ferrolb.diagnostics.collect.intent import (
@@ -18,7 +17,6 @@ from ferrolb.diagnostics.collect.intent import (
     parse_target,
     read_applied,
 )
-from ferrolb.diagnostics.collect.live import LiveSource
 from ferrolb.diagnostics.collect.migrating import read_migration, read_status_kinds
 from ferrolb.diagnostics.collect.move_feed import MoveFeed
 from ferrolb.diagnostics.collect.pod_logs import read_pod_logs
@@ -35,7 +33,6 @@ __all__ = [
     "FileSource",
     "Gathered",
     "Intent",
-    "LiveSource",
     "MoveFeed",
     "Query",
     "Survey",
@@ -47,11 +44,9 @@ __all__ = [
     "follow_answers",
     "gather",
     "open_saved",
-    "parse_documents",
     "parse_target",
     "read_applied",
     "read_change",
-    "read_documents",
     "read_everything",
     "read_migration",
     "read_pod_logs",

@@ -31,7 +31,6 @@ from ferrolb.diagnostics.explain.peer import explain_peer
 from ferrolb.diagnostics.explain.pending import can_decide, needs_all_services
 from ferrolb.diagnostics.explain.pool import explain_pool
 from ferrolb.diagnostics.explain.preflight import cluster_preflight
-from ferrolb.diagnostics.explain.programs import controller_problem, unreached_webhook
 from ferrolb.diagnostics.explain.segment import carried_by_node, stand_ins
 from ferrolb.diagnostics.explain.service import diagnose
 from ferrolb.diagnostics.explain.service_answer import explain_service
@@ -72,7 +71,6 @@ __all__ = [
     "cluster_preflight",
     "cluster_status",
     "concerned_services",
-    "controller_problem",
     "current_findings",
     "depends_on_summary",
     "diagnose",
@@ -95,6 +93,5 @@ __all__ = [
     "silent_nodes",
     "stand_ins",
     "suspected_stages",
-    "unreached_webhook",
     "users_of",
 ]

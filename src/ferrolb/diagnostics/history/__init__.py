@@ -8,14 +8,13 @@ from __future__ import annotations
 
 from ferrolb.diagnostics.history.changes import Change
 from ferrolb.diagnostics.history.logs import Log
-from ferrolb.diagnostics.history.moments import Moment, MomentError, parse_moment
+from ferrolb.diagnostics.history.moments import MomentError, parse_moment
 from ferrolb.diagnostics.history.question import Subject, explain_past
 from ferrolb.diagnostics.history.timeline import Moves, find_moves
 
 __all__ = [
     "Change",
     "Log",
-    "Moment",
     "MomentError",
     "Moves",
     "Subject",

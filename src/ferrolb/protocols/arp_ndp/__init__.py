@@ -34,7 +34,7 @@ from ferrolb.protocols.arp_ndp.outcome import (
     Reply,
 )
 from ferrolb.protocols.arp_ndp.reach import Reach, segment_of
-from ferrolb.protocols.arp_ndp.twins import Twins, TwinWatch
+from ferrolb.protocols.arp_ndp.twins import Twins
 
 __all__ = [
     "ANSWER_S",
@@ -67,7 +67,6 @@ __all__ = [
     "Outcome",
     "Reach",
     "Reply",
-    "TwinWatch",
     "Twins",
     "decode_arp",
     "decode_nd",

@@ -9,7 +9,6 @@ from __future__ import annotations
 from ferrolb.protocols.bfd.constants import (
     CONTROL_PORT,
     ECHO_PORT,
-    MULTIHOP_PORT,
     TTL,
     Diagnostic,
     State,
@@ -29,7 +28,6 @@ from ferrolb.protocols.bfd.settings import Settings, settings_of
 __all__ = [
     "CONTROL_PORT",
     "ECHO_PORT",
-    "MULTIHOP_PORT",
     "RESERVED_S",
     "TTL",
     "BfdError",

@@ -92,11 +92,6 @@ def test_own_external_ip_is_nobody_elses():
     assert (w.ips("ours"), w.reasons("ours")) == (["10.0.0.2"], ["IPAllocated"])
 
 
-def versioned(w: World, name: str, version: int) -> None:
-    key = make_key(name)
-    w.services[key] = replace(w.services[key], resource_version=str(version))
-
-
 @pytest.mark.parametrize(("theirs", "stays"), [(7, False), (9, True)])
 def test_of_two_controllers_that_give_one_address_the_later_writer_moves(theirs, stays):
     """Both saw it free; the versions of the two writes show which of them was first."""

@@ -12,9 +12,9 @@ from ferrolb.decisions.config import (
     AcceptedAdvertisements,
     AdvertisementObjects,
     parse_advertisements,
-    read_placement,
     stray_annotations,
 )
+from ferrolb.decisions.config.placement import read_placement
 
 
 def annotated(annotations):

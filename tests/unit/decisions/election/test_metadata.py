@@ -22,10 +22,10 @@ from ferrolb.decisions.election import (
     rules_of,
     shortened,
     with_report,
-    with_sessions,
     without_interfaces,
     working_sessions,
 )
+from ferrolb.decisions.election.metadata import with_sessions
 
 SESSIONS = {f"{number:08x}" for number in range(100)}
 

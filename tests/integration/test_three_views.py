@@ -12,7 +12,7 @@ from tests.unit.diagnostics.explain.backends import HTTP, backend, web
 from tests.unit.diagnostics.explain.healthy_cluster import HEALTHY, event
 from tests.unit.diagnostics.explain.saved_objects import BARE, OURS
 
-from ferrolb.diagnostics.collect import FileSource
+from ferrolb.diagnostics.collect.files import FileSource
 
 pytestmark = pytest.mark.rule("ASK-1", "ASK-30", "UI-1")
 

@@ -31,7 +31,8 @@ from ferrolb.decisions.failover import Speaker
 from ferrolb.decisions.failover.announcement import Announcement
 from ferrolb.decisions.failover.states import TRANSITIONS
 from ferrolb.model import FailedInterface
-from ferrolb.protocols.records import Channel, Facts
+from ferrolb.protocols.records import Facts
+from ferrolb.protocols.records.channel import Channel
 
 __all__ = [
     "ANNOTATIONS",

@@ -2,7 +2,8 @@
 
 from typing import NamedTuple
 
-from ferrolb.diagnostics.collect import Explainer, FileSource, Survey, ask_status, read_everything
+from ferrolb.diagnostics.collect import Explainer, Survey, ask_status, read_everything
+from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.diagnostics.history import Moves
 from ferrolb.diagnostics.report import Answer
 from ferrolb.diagnostics.ui.messages import Question

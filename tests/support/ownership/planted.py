@@ -16,7 +16,8 @@ from ferrolb.decisions.failover.inbox import Inbox
 from ferrolb.decisions.failover.states import Owning
 from ferrolb.decisions.failover.watch import EchoMonitor
 from ferrolb.protocols.arp_ndp import Announcer
-from ferrolb.protocols.records import Channel, Consent, Replica, Withdrawn
+from ferrolb.protocols.records import Consent, Replica, Withdrawn
+from ferrolb.protocols.records.channel import Channel
 from ferrolb.protocols.records.detours import Detours
 from ferrolb.vip.holder import Holder
 

@@ -13,8 +13,9 @@ from tests.support.cluster import node
 from tests.support.routing import bgp_ad, peer_object
 from tests.unit.diagnostics.explain.request_steps import KEY, ON_N2, SERVICE, SOUND
 
-from ferrolb.diagnostics.collect import FileSource, Survey, read_everything
+from ferrolb.diagnostics.collect import Survey, read_everything
 from ferrolb.diagnostics.collect.connecting import connect_to, connect_to_each
+from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.diagnostics.explain import Examination, cluster_status, explain_service, next_hops
 from ferrolb.diagnostics.report import render_text
 

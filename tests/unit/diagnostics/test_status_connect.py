@@ -10,8 +10,9 @@ from tests.fakes.virtual_time import run_virtual
 from tests.support.checking import ask
 from tests.unit.diagnostics.explain.saved_objects import OURS, served
 
-from ferrolb.diagnostics.collect import FileSource, Survey, read_everything
+from ferrolb.diagnostics.collect import Survey, read_everything
 from ferrolb.diagnostics.collect.connecting import AT_ONCE, connect_to, connect_to_each
+from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.diagnostics.explain import Connection, cluster_status
 from ferrolb.model import Ingress, Port, Service, ServiceKey
 

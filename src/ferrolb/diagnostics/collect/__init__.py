@@ -7,7 +7,7 @@ from ferrolb.diagnostics.collect.archive import STEM as ARCHIVE_STEM
 from ferrolb.diagnostics.collect.changes import read_change
 from ferrolb.diagnostics.collect.checking import ask_preflight, ask_status, read_everything
 from ferrolb.diagnostics.collect.explaining import Explainer
-from ferrolb.diagnostics.collect.files import FileSource, open_saved
+from ferrolb.diagnostics.collect.files import open_saved
 from ferrolb.diagnostics.collect.following import follow_answers
 from ferrolb.diagnostics.collect.gathering import Gathered, gather
 from ferrolb.diagnostics.collect.intent import (
@@ -30,7 +30,6 @@ __all__ = [
     "PLANNED",
     "ApiSource",
     "Explainer",
-    "FileSource",
     "Gathered",
     "Intent",
     "MoveFeed",

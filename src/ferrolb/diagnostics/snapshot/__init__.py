@@ -17,7 +17,6 @@ from ferrolb.diagnostics.snapshot.decisions import Decisions
 from ferrolb.diagnostics.snapshot.installation import (
     DEFAULT_NAMESPACE,
     NODE_LOST,
-    Installation,
     ProgramPod,
     find_installation,
     is_ferrolb,
@@ -35,7 +34,6 @@ __all__ = [
     "Backends",
     "Change",
     "Decisions",
-    "Installation",
     "ProgramPod",
     "Release",
     "Snapshot",

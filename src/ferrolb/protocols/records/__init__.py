@@ -14,47 +14,38 @@ member every 15 s.
 
 from __future__ import annotations
 
-from ferrolb.protocols.records.channel import RETRY_MAX_S, Channel
+from ferrolb.protocols.records.channel import RETRY_MAX_S
 from ferrolb.protocols.records.entries import (
-    MAX_DATAGRAM_BYTES,
     MAX_TERM,
     MAX_WITHHELD,
     Ask,
     Complete,
     Consent,
     Entry,
-    Message,
     Ping,
     Reached,
     Record,
     Silent,
     Stopped,
     Withdrawn,
-    decode_message,
-    encode_message,
 )
 from ferrolb.protocols.records.facts import (
     Facts,
     NodeInterface,
     answering_interfaces,
-    decode_facts,
-    encode_facts,
 )
 from ferrolb.protocols.records.replica import FactsChanged, Replica, fits
 
 __all__ = [
-    "MAX_DATAGRAM_BYTES",
     "MAX_TERM",
     "MAX_WITHHELD",
     "RETRY_MAX_S",
     "Ask",
-    "Channel",
     "Complete",
     "Consent",
     "Entry",
     "Facts",
     "FactsChanged",
-    "Message",
     "NodeInterface",
     "Ping",
     "Reached",
@@ -64,9 +55,5 @@ __all__ = [
     "Stopped",
     "Withdrawn",
     "answering_interfaces",
-    "decode_facts",
-    "decode_message",
-    "encode_facts",
-    "encode_message",
     "fits",
 ]

@@ -9,7 +9,8 @@ from tests.support.checking import ask
 from tests.support.saved import ask_saved
 from tests.unit.diagnostics.explain.request_steps import KEY
 
-from ferrolb.diagnostics.collect import FileSource, Survey, read_everything
+from ferrolb.diagnostics.collect import Survey, read_everything
+from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.diagnostics.explain import Connection, Examination, cluster_status, explain_service
 
 

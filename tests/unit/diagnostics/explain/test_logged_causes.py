@@ -9,7 +9,8 @@ from tests.fakes.memory_api import MemoryApi
 from tests.fakes.virtual_time import run_virtual
 from tests.unit.diagnostics.explain.saved_objects import OURS, pod, waiting
 
-from ferrolb.diagnostics.collect import Explainer, FileSource, Survey
+from ferrolb.diagnostics.collect import Explainer, Survey
+from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.model import ServiceKey
 from ferrolb.platform.timeouts import timeout
 

@@ -13,7 +13,8 @@ from tests.support.second_network import annotated
 
 from ferrolb.diagnostics.collect import Survey, open_saved, read_everything
 from ferrolb.diagnostics.explain.refused_pods import refused_pods
-from ferrolb.diagnostics.snapshot import Installation, ProgramPod, Snapshot
+from ferrolb.diagnostics.snapshot import ProgramPod, Snapshot
+from ferrolb.diagnostics.snapshot.installation import Installation
 from ferrolb.diagnostics.ui.overview import Overview
 
 pytestmark = pytest.mark.rule("ASK-30", "ASK-31")

@@ -17,8 +17,8 @@ from tests.unit.diagnostics.explain.doubtful_services import SILENT_PODS, WRONG_
 from tests.unit.diagnostics.explain.request_steps import COMMANDS, DB, NO_OVERLAY, SLICE, SOUND, WEB
 from tests.unit.diagnostics.explain.saved_objects import OURS, facts, served
 
-from ferrolb.diagnostics.collect import FileSource
 from ferrolb.diagnostics.collect.checking import MAX_NAMESPACES
+from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.diagnostics.explain import MAX_EXPLAINED
 
 pytestmark = pytest.mark.rule("ASK-1", "ASK-30", "UI-1")

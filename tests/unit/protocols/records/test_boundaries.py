@@ -8,7 +8,6 @@ import pytest
 from ferrolb.protocols.codec import WireError
 from ferrolb.protocols.records import (
     Ask,
-    Channel,
     Consent,
     Facts,
     NodeInterface,
@@ -19,12 +18,16 @@ from ferrolb.protocols.records import (
     Silent,
     Stopped,
     Withdrawn,
-    decode_facts,
+)
+from ferrolb.protocols.records.channel import Channel
+from ferrolb.protocols.records.entries import (
+    Complete,
+    Digest,
+    FactsPart,
     decode_message,
-    encode_facts,
     encode_message,
 )
-from ferrolb.protocols.records.entries import Complete, Digest, FactsPart
+from ferrolb.protocols.records.facts import decode_facts, encode_facts
 
 IP = ip_address("192.0.2.10")
 ADDRESS, NEXT_ADDRESS, TERM, NODE = "04 c000020a", "04 c000020b", "0000000000000005", "02 6e32"

@@ -7,7 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ferrolb.protocols.codec import WireError
-from ferrolb.protocols.records import Channel, Silent
+from ferrolb.protocols.records import Silent
+from ferrolb.protocols.records.channel import Channel
 
 
 def channels(*names):

@@ -11,9 +11,7 @@ from hypothesis import strategies as st
 
 from ferrolb.protocols.codec import WireError
 from ferrolb.protocols.records import (
-    MAX_DATAGRAM_BYTES,
     Ask,
-    Channel,
     Consent,
     Facts,
     NodeInterface,
@@ -24,12 +22,11 @@ from ferrolb.protocols.records import (
     Silent,
     Stopped,
     Withdrawn,
-    decode_facts,
-    decode_message,
-    encode_facts,
-    encode_message,
 )
 from ferrolb.protocols.records import replica as limits
+from ferrolb.protocols.records.channel import Channel
+from ferrolb.protocols.records.entries import MAX_DATAGRAM_BYTES, decode_message, encode_message
+from ferrolb.protocols.records.facts import decode_facts, encode_facts
 
 IP = ip_address("192.0.2.10")
 IPS, TERMS = st.ip_addresses(), st.integers(0, 2**64 - 1)

@@ -6,7 +6,7 @@ from random import Random
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ferrolb.protocols.records import MAX_DATAGRAM_BYTES
+from ferrolb.protocols.records.entries import MAX_DATAGRAM_BYTES
 from ferrolb.protocols.tickles import (
     MAX_CONNECTIONS,
     TURN_S,

@@ -28,6 +28,7 @@ os.environ["FERROLB_DMI_DIR"] = "/nonexistent"
 # Shared modules whose failed assertions should show their values, as those of tests do.
 pytest.register_assert_rewrite(
     "tests.integration.scripted_server",
+    "tests.lab.bgp_network",
     "tests.lab.handovers",
     "tests.property.allocation_machine",
     "tests.unit.decisions.admission.judging",

@@ -4,7 +4,6 @@ With MetalLB's definitions, roles and webhook configuration, of an old and a new
 the API server reaches us is changed: no Pod runs here, so no Service leads to one.
 """
 
-import contextlib
 import json
 import shlex
 from collections.abc import Iterator
@@ -12,6 +11,7 @@ from typing import Any
 
 import pytest
 import yaml
+from tests.envtest.webhooks import can_be_made, reached_at
 from tests.support.api_server import Kind
 from tests.support.cluster import Cluster, free_port, pool, running_cluster, wait_until
 from tests.support.examples import blocks, is_shown
@@ -38,17 +38,6 @@ def cluster(
         yield up
 
 
-def reached_at(port: int, obj: dict[str, Any]) -> dict[str, Any]:
-    """Return the object with the loopback interface in place of each webhook's Service."""
-    configs = [one["clientConfig"] for one in obj.get("webhooks", ())]
-    conversion = obj.get("spec", {}).get("conversion", {})
-    if "webhook" in conversion:
-        configs.append(conversion["webhook"]["clientConfig"])
-    for config in configs:
-        config["url"] = f"https://127.0.0.1:{port}{config.pop('service')['path']}"
-    return obj
-
-
 def account(cluster: Cluster) -> str:
     """Write a kubeconfig of the service account that MetalLB's controller has."""
     content = yaml.safe_load(cluster.kubeconfig.read_text())
@@ -57,14 +46,6 @@ def account(cluster: Cluster) -> str:
     path = cluster.folder / "controller.kubeconfig"
     path.write_text(yaml.safe_dump(content))
     return str(path)
-
-
-def can_be_made(cluster: Cluster, obj: dict[str, Any]) -> bool:
-    """Ask the webhooks, without making anything."""
-    with contextlib.suppress(AssertionError):
-        cluster.kubectl("create", "--dry-run=server", "-f", "-", stdin=json.dumps(obj))
-        return True
-    return False
 
 
 def refused(cluster: Cluster, obj: dict[str, Any]) -> str:

@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterator
 
 import pytest
-from tests.lab.test_bgp_restart import FOUR, OURS, Network, only, unnumbered
+from tests.lab.bgp_network import FOUR, OURS, Network, only, unnumbered
 from tests.nodes.conftest import IMAGE, MANIFEST, node_options, wait_installed
 from tests.support.cluster import pool, wait_until
 from tests.support.lab_router import FAR, ROUTER, web

@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 import yaml
-from tests.envtest.test_webhooks import can_be_made
-from tests.lab.test_bgp_restart import OURS, Network
+from tests.envtest.webhooks import can_be_made
+from tests.lab.bgp_network import OURS, Network
 from tests.nodes.conftest import IMAGE, PATIENCE, PROGRAMS, node_options
 from tests.nodes.real_metallb import write_metallb_images
 from tests.support.cluster import pool, service, wait_until

@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator
 
 import pytest
-from tests.envtest.test_webhooks import can_be_made
+from tests.envtest.webhooks import can_be_made
 from tests.nodes.chapter import follow_chapter
 from tests.nodes.conftest import IMAGE, MANIFEST, PATIENCE, TAG, forget_services, wait_installed
 from tests.nodes.traffic import WEB, WEB_POOL

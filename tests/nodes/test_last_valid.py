@@ -2,7 +2,7 @@
 
 import pytest
 import yaml
-from tests.lab.test_bgp_restart import FOUR, OURS, Network
+from tests.lab.bgp_network import FOUR, OURS, Network
 from tests.nodes import metallb_manifests as manifests
 from tests.nodes.conftest import IMAGE, MANIFEST, PATIENCE, PROGRAMS, node_options, wait_installed
 from tests.support.cluster import pool, wait_until

@@ -4,7 +4,7 @@ import json
 import os
 
 import pytest
-from tests.envtest.test_webhooks import can_be_made
+from tests.envtest.webhooks import can_be_made
 from tests.nodes.conftest import IMAGE, MANIFEST, PATIENCE, restarts, running_nodes, wait_installed
 from tests.nodes.traffic import WEB, WEB_POOL, serve_web
 from tests.support.checking import ask, wait_codes

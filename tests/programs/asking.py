@@ -4,7 +4,13 @@ from datetime import UTC, datetime
 
 from tests.programs.objects import WEB, joined, locate, spec
 
-from ferrolb.diagnostics.collect import ApiSource, Explainer, Survey, ask_status, read_change
+from ferrolb.diagnostics.collect import (
+    ApiSource,
+    Explainer,
+    SnapshotReader,
+    ask_status,
+    read_change,
+)
 from ferrolb.diagnostics.plan import answer_plan
 from ferrolb.diagnostics.report import render_text
 from ferrolb.model import ServiceKey
@@ -18,7 +24,7 @@ def containers(nodes=("n1", "n2"), *, has_gossip=True):
 
 def survey(cluster):
     cluster.server.server_time = datetime.now(UTC)
-    return Survey(ApiSource(cluster.server))
+    return SnapshotReader(ApiSource(cluster.server))
 
 
 async def explain(cluster, service=WEB):

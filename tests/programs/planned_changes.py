@@ -15,7 +15,7 @@ from tests.programs.objects import (
 from tests.programs.operations import drain, revive
 from tests.programs.places import observe
 
-from ferrolb.diagnostics.collect import ApiSource, Survey
+from ferrolb.diagnostics.collect import ApiSource, SnapshotReader
 from ferrolb.diagnostics.snapshot import Decisions
 
 OBJECT_S = 2**-6
@@ -72,7 +72,7 @@ async def recover(cluster, intent):
     is_changed = bool(intent.drained)
     states = cluster.server.objects["configurationstates"].values()
     if is_changed or any(one["status"].get("result") == "Invalid" for one in states):
-        survey = Survey(ApiSource(cluster.server))
+        survey = SnapshotReader(ApiSource(cluster.server))
         await survey.read_configuration()
         state = Decisions(survey.snapshot())
         errors = [

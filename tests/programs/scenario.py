@@ -15,7 +15,7 @@ from tests.programs.cluster import Cluster
 from tests.programs.objects import OWN, flags, joined, labelled, link, machine, node_ip
 from tests.programs.places import addresses_of, led_to
 
-from ferrolb.diagnostics.collect import ApiSource, Explainer, Intent, Survey, read_change
+from ferrolb.diagnostics.collect import ApiSource, Explainer, Intent, SnapshotReader, read_change
 from ferrolb.diagnostics.plan import answer_plan
 from ferrolb.diagnostics.report import Severity, render_json
 from ferrolb.model import ServiceKey
@@ -170,7 +170,7 @@ class Scenario:
 
     def _survey(self):
         self.api.server_time = self._epoch + timedelta(seconds=self._loop.time())
-        return Survey(ApiSource(self.api))
+        return SnapshotReader(ApiSource(self.api))
 
 
 @contextmanager

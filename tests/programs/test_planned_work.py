@@ -21,7 +21,7 @@ from tests.support.cluster import advertisement, node, pool, service, with_failb
 from tests.support.observing import endpoints
 from tests.support.routing import bgp_ad, peer_object
 
-from ferrolb.diagnostics.collect import Explainer, Intent, Survey, gather, read_change
+from ferrolb.diagnostics.collect import Explainer, Intent, SnapshotReader, gather, read_change
 from ferrolb.diagnostics.collect.archive import Archive
 from ferrolb.diagnostics.collect.archived import ArchiveSource
 from ferrolb.diagnostics.collect.checking import read_everything
@@ -267,7 +267,7 @@ async def test_an_archive_of_0_8_has_endpoints_although_it_omits_their_ports(mon
         del site.server.objects["endpointslices"]["default", "web"]["ports"]
         with zipfile.ZipFile(path, "w") as packed:
             await gather(site.server, packed, lb_namespace="", log_params={}, scratch=tmp_path)
-        explainer = Explainer(Survey(ArchiveSource(Archive(path))))
+        explainer = Explainer(SnapshotReader(ArchiveSource(Archive(path))))
         assert "by n2 on eth0" in text_of(await explainer.service(ServiceKey("default", "web")))
 
 

@@ -27,7 +27,7 @@ from tests.programs.objects import (
 
 from ferrolb.decisions.election import elect
 from ferrolb.decisions.forwarding import ZONE_LABEL
-from ferrolb.diagnostics.collect import ApiSource, Survey, read_everything
+from ferrolb.diagnostics.collect import ApiSource, SnapshotReader, read_everything
 from ferrolb.diagnostics.explain import Examination, cluster_status, explain_node, explain_service
 from ferrolb.diagnostics.report import Severity
 from ferrolb.model import ServiceKey
@@ -95,7 +95,7 @@ async def read(cluster):
     container = {"image": "ferrolb", "args": ["--ml-bindaddr=$(POD_IP)"]}
     cluster.change(*(spec(f"Pod {name}", containers=[container]) for name in NODES))
     cluster.server.server_time = datetime.now(UTC)
-    return await read_everything(Survey(ApiSource(cluster.server)))
+    return await read_everything(SnapshotReader(ApiSource(cluster.server)))
 
 
 @with_both_protocols

@@ -21,7 +21,7 @@ from tests.support.cluster import advertisement, pool, service
 from tests.support.observing import NODES, Observed, endpoints
 from tests.support.repetitions import amount
 
-from ferrolb.diagnostics.collect import ApiSource, Explainer, Intent, Survey, gather
+from ferrolb.diagnostics.collect import ApiSource, Explainer, Intent, SnapshotReader, gather
 from ferrolb.diagnostics.collect.archive import Archive
 from ferrolb.diagnostics.collect.archived import ArchiveSource
 from ferrolb.diagnostics.plan import Target
@@ -126,8 +126,8 @@ async def check_explain(cluster, places):
 
 async def answers_from(source):
     keys = [ServiceKey("default", name) for name in SERVICES]
-    nodes = [await Explainer(Survey(source)).node(name) for name in NODES]
-    return nodes + [await Explainer(Survey(source)).service(key) for key in keys]
+    nodes = [await Explainer(SnapshotReader(source)).node(name) for name in NODES]
+    return nodes + [await Explainer(SnapshotReader(source)).service(key) for key in keys]
 
 
 async def check_archive(cluster, folder):

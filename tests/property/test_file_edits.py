@@ -34,7 +34,7 @@ from tests.support.repetitions import amount
 from tests.support.webhook_caller import configuration
 
 from ferrolb.decisions.admission import RULES, Review, decide
-from ferrolb.diagnostics.collect import ApiSource, Intent, Survey, ask_status
+from ferrolb.diagnostics.collect import ApiSource, Intent, SnapshotReader, ask_status
 from ferrolb.diagnostics.plan import Target
 
 EDITS = 10
@@ -182,7 +182,7 @@ class Site:
         states = self.objects["configurationstates"].values()
         if any(state["status"].get("result") == "Invalid" for state in states):
             self.counts["invalid"] += 1
-            answer = await ask_status(Survey(ApiSource(self.cluster.server)))
+            answer = await ask_status(SnapshotReader(ApiSource(self.cluster.server)))
             said = str([one["text"].partition("delete")[2] for one in answer.details["findings"]])
             assert any(f'"{name}"' in said for *_, name in edit.pruned), "status names no leftover"
 

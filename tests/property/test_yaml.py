@@ -6,7 +6,7 @@ import random
 import pytest
 from tests.support.repetitions import examples
 
-from ferrolb.diagnostics.collect import SurveyError
+from ferrolb.diagnostics.collect import CollectError
 from ferrolb.diagnostics.collect.documents import parse_documents
 
 pytestmark = pytest.mark.rule("PLAN-2")
@@ -45,7 +45,7 @@ def read(kubectl, tmp_path):
         is_refused = done.returncode or any("apiVersion" not in obj for obj in theirs)  # by apply
         try:
             ours = [obj.get("spec") for obj in parse_documents(data, "input", is_typed=True)]
-        except SurveyError:
+        except CollectError:
             ours = None
         return None if is_refused else [obj["spec"] for obj in theirs], ours
 

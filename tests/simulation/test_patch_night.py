@@ -22,7 +22,7 @@ from tests.support.prometheus import fired_alerts
 from tests.support.repetitions import variants
 from tests.support.routing import bgp_ad, peer_object
 
-from ferrolb.diagnostics.collect import ApiSource, Survey
+from ferrolb.diagnostics.collect import ApiSource, SnapshotReader
 from ferrolb.diagnostics.collect.checking import read_everything
 from ferrolb.diagnostics.explain import cluster_status
 from ferrolb.diagnostics.report import render_text
@@ -187,7 +187,7 @@ def test_status_knows_that_routes_outlast_a_graceful_restart(
             await cluster.stop("n1")
             api.put("pods", merge(api.objects["pods"].pop((OWN, "n1")), waiting))
             api.server_time = datetime.fromtimestamp(api.version + age_s, UTC)
-            return cluster_status(await read_everything(Survey(ApiSource(api))))
+            return cluster_status(await read_everything(SnapshotReader(ApiSource(api))))
 
     text = "\n".join(render_text(run_programs(story()), is_wide=True))
     assert f"{silent} not announced" in text

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from ferrolb.diagnostics.collect import Explainer, Survey, ask_status, read_everything
+from ferrolb.diagnostics.collect import Explainer, SnapshotReader, ask_status, read_everything
 from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.diagnostics.history import Moves
 from ferrolb.diagnostics.report import Answer
@@ -25,9 +25,9 @@ class ThreeViews(NamedTuple):
 
 async def three_views(source: FileSource) -> ThreeViews:
     """Each view reads for itself, as its command does."""
-    overview = Overview(await read_everything(Survey(source)))
+    overview = Overview(await read_everything(SnapshotReader(source)))
     return ThreeViews(
-        await Explainer(Survey(source)).service(WEB),
-        await ask_status(Survey(source)),
+        await Explainer(SnapshotReader(source)).service(WEB),
+        await ask_status(SnapshotReader(source)),
         Views(overview, Moves(), adapt=lambda answer: answer),
     )

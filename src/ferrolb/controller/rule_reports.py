@@ -45,7 +45,7 @@ class RuleReports:
         self._reservations = 0
         # the object is deleted with the Pod of the leader, which is just when it is needed
         self._deleted_state: Json = None
-        self._breaches: tuple[RuleViolation, ...] = ()
+        self._violations: tuple[RuleViolation, ...] = ()
         self._changes = 0
         self._compared_at = -inf
 
@@ -95,30 +95,32 @@ class RuleReports:
         if self._engine.reuse_delay.changes != self._changes:
             return True
         # only a reservation can become unmet without a change of its pool
-        if not (self._reservations or self._breaches):
+        if not (self._reservations or self._violations):
             return False
         self._compared_at = clock.now()
-        return self._engine.breaches() != self._breaches
+        return self._engine.violations() != self._violations
 
     def remarks(self) -> list[ConfigRemark]:
         """Return a warning for each pool annotation, such as a quota, that Services violate."""
-        self._breaches = self._engine.breaches()
+        self._violations = self._engine.violations()
         namespace = self._watches.namespace
         issues: dict[ObjectRef, list[Issue]] = {}
-        for breach in self._breaches:
-            issue = Issue(rule_path(breach.rule), f"annotation {breach.rule}: {breach.text}")
-            issues.setdefault(ObjectRef(POOL_KIND, namespace, breach.pool), []).append(issue)
+        for violation in self._violations:
+            issue = Issue(
+                rule_path(violation.rule), f"annotation {violation.rule}: {violation.text}"
+            )
+            issues.setdefault(ObjectRef(POOL_KIND, namespace, violation.pool), []).append(issue)
         return [remark for ref, found in issues.items() for remark in remarks_of(ref, found)]
 
     def conditions(self) -> list[Condition]:
         """Return the status condition that lists freed addresses, if a pool delays their reuse."""
-        cooling = self._engine.reuse_delay
+        reuse_delay = self._engine.reuse_delay
         now = clock.now()
-        self._changes = cooling.changes
+        self._changes = reuse_delay.changes
         if not self._has_delays:
             return []
-        cooling.expire(now)
-        return [freed_condition(cooling.entries(), wall=datetime.now(UTC), now=now)]
+        reuse_delay.expire(now)
+        return [freed_condition(reuse_delay.entries(), wall=datetime.now(UTC), now=now)]
 
     def _on_state(self, change: Change[RawObject]) -> None:
         if change.new is None and change.old is not None:

@@ -13,7 +13,7 @@ from tests.support.cluster import node
 from tests.support.routing import bgp_ad, peer_object
 from tests.unit.diagnostics.explain.request_steps import KEY, ON_N2, SERVICE, SOUND
 
-from ferrolb.diagnostics.collect import Survey, read_everything
+from ferrolb.diagnostics.collect import SnapshotReader, read_everything
 from ferrolb.diagnostics.collect.connecting import connect_to, connect_to_each
 from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.diagnostics.explain import Examination, cluster_status, explain_service, next_hops
@@ -60,7 +60,7 @@ def connect(tmp_path, monkeypatch):
     def connect(pods, *objects):
         items = [*SOUND, *objects]
         (tmp_path / "all.json").write_text(json.dumps({"kind": "List", "items": items}))
-        decisions = asyncio.run(read_everything(Survey(FileSource(tmp_path))))
+        decisions = asyncio.run(read_everything(SnapshotReader(FileSource(tmp_path))))
         services, replicated = [decisions.snapshot.services[KEY]], decisions.snapshot.replicated
         spread = {"replicated": replicated, "next_hops": next_hops(decisions, services)}
         ports = run_virtual(through(pods, connect_to(services, **spread)))

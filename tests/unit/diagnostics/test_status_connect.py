@@ -10,7 +10,7 @@ from tests.fakes.virtual_time import run_virtual
 from tests.support.checking import ask
 from tests.unit.diagnostics.explain.saved_objects import OURS, served
 
-from ferrolb.diagnostics.collect import Survey, read_everything
+from ferrolb.diagnostics.collect import SnapshotReader, read_everything
 from ferrolb.diagnostics.collect.connecting import AT_ONCE, connect_to, connect_to_each
 from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.diagnostics.explain import Connection, cluster_status
@@ -36,7 +36,7 @@ def test_the_headline_is_what_was_seen(tmp_path, error, ranges, status, verdict)
     (tmp_path / "all.json").write_text(json.dumps({"kind": "List", "items": [*OURS, web]}))
     tried = Connection(ip_address("10.0.0.8"), 80, 0.0, error, ip_address("10.0.0.99"))
     answer = cluster_status(
-        asyncio.run(read_everything(Survey(FileSource(tmp_path)))),
+        asyncio.run(read_everything(SnapshotReader(FileSource(tmp_path)))),
         connections={} if error is None else {ServiceKey("default", "web"): tried},
     )
     assert verdict in answer.verdict

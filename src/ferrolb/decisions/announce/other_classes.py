@@ -15,20 +15,22 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, Service, ServiceKey
 
 
-def has_guest_pools(view: View) -> bool:
+def announces_other_classes(view: View) -> bool:
     """Return whether a pool has `announce-classes` and all speakers support that annotation."""
     pools = view.pools.pools.values()
     return Rules.PLACEMENT in view.rules and any(pool.rules.announced_classes for pool in pools)
 
 
-def guests_of(services: Iterable[Service], view: View) -> dict[ServiceKey, tuple[IPAddress, ...]]:
+def other_class_services(
+    services: Iterable[Service], view: View
+) -> dict[ServiceKey, tuple[IPAddress, ...]]:
     """Return the Services of other loadBalancerClasses that we may announce, and their addresses.
 
     One pool must contain all addresses of such a Service, and list its class in
     `ferrolb.io/announce-classes`. The Service is left out if it shares an address with one of our
     own Services, or with an older Service in the result.
     """
-    if not has_guest_pools(view):
+    if not announces_other_classes(view):
         return {}
     taken: set[object] = set()
     invited: list[Service] = []
@@ -37,12 +39,12 @@ def guests_of(services: Iterable[Service], view: View) -> dict[ServiceKey, tuple
             taken.update(service.addresses_in_status)
         elif _is_invited(service, view):
             invited.append(service)
-    guests = {}
+    of_other_classes = {}
     for service in sorted(invited, key=_seniority):
         if taken.isdisjoint(addresses := addresses_of(service)):
             taken.update(addresses)
-            guests[service.key] = addresses
-    return guests
+            of_other_classes[service.key] = addresses
+    return of_other_classes
 
 
 def _is_invited(service: Service, view: View) -> bool:

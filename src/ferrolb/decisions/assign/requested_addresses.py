@@ -84,6 +84,6 @@ class RequestedAddresses:
             return False
         request = request_of(self._open[key][0], self.pools)
         allocator = RequestAllocator(
-            request, self._allocator, self.pools, NOTHING_SPECIAL, ignores_holdbacks=True
+            request, self._allocator, self.pools, NOTHING_SPECIAL, ignores_holds=True
         )
         return not request.lacks_cluster_ip and allocator.would_give(ip)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.ipam import Allocator
     from ferrolb.model import IPAddress, ServiceKey
 
-MAX_COOLING: Final = 10_000
+MAX_DELAYED: Final = 10_000
 """The most freed addresses whose reuse is delayed; beyond it, the oldest are forgotten.
 
 Each takes about 1 KB of memory.
@@ -86,7 +86,7 @@ class ReuseDelay:
         self._ends.set(entry.ip, entry.at + (self._duration_s(entry.ip) or 0.0))
         self._allocator.set_freed_at(entry.ip, entry.at)
         self.changes += 1
-        if len(self._freed) > MAX_COOLING:
+        if len(self._freed) > MAX_DELAYED:
             self._drop(next(iter(self._freed)))
 
     def _drop(self, ip: IPAddress) -> None:

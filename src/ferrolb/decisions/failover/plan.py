@@ -100,7 +100,7 @@ def placed(
     """Build the input for balancing one address over nodes, from its node ranking and owner."""
     return Placed(
         ip=ip,
-        service=placing.eldest,
+        service=placing.first_sibling,
         spread=placing.spread,
         able=tuple(node for node in order if node in placing.able),
         owner=owner,

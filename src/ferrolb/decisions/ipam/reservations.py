@@ -33,7 +33,7 @@ def unmet_reservations(
 ) -> Iterator[RuleViolation]:
     """Yield each reserved address that others use, and each named Service that has another."""
 
-    def breach(services: list[ServiceKey], detail: str) -> RuleViolation:
+    def violation(services: list[ServiceKey], detail: str) -> RuleViolation:
         return RuleViolation(
             pool=state.name, rule=PoolRule.RESERVE, services=tuple(services), detail=detail
         )
@@ -41,7 +41,7 @@ def unmet_reservations(
     for ip, owners in state.reserved_for.items():
         if others := sorted(occupancy.holders(ip).difference(owners)):
             text = f"{_describe_reservation(state, ip)}, but stays assigned to {quote_some(others)}"
-            yield breach([*others, *owners], text)
+            yield violation([*others, *owners], text)
         for use in occupancy.foreign(owners[0], ip):
             other = use.owner
             is_external = use.kind is UseKind.EXTERNAL_IP and other not in owners
@@ -50,14 +50,14 @@ def unmet_reservations(
                     f"{_describe_reservation(state, ip)}, but is also {use.describe()}; "
                     "remove it there"
                 )
-                yield breach([other, *owners], text)
+                yield violation([other, *owners], text)
     for line in state.pool.reservations:
         held = allocations.get(line.service)
         if held is None or held.is_doubtful or line.is_unreadable:
             continue
         lacking = [ip for ip in line.ips if ip not in held.ips]
         if lacking and (instead := [ip for ip in held.ips if ip not in line.ips]):
-            yield breach(
+            yield violation(
                 [line.service],
                 f"{quote(line.service)} keeps {quote_some(instead)} instead of the reserved "
                 f"{quote_some(lacking)}; correct the line, or create the Service again without a "

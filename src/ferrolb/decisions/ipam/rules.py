@@ -79,7 +79,9 @@ def limit_reached(pool: Pool, claim: Claim) -> Refused:
     return refuse(Reason.NAMESPACE_LIMIT, text, pool.name, cause=cause)
 
 
-def breaches_of(state: PoolState, held: Mapping[ServiceKey, Allocation]) -> Iterator[RuleViolation]:
+def violations_of(
+    state: PoolState, held: Mapping[ServiceKey, Allocation]
+) -> Iterator[RuleViolation]:
     """Yield each pool restriction, such as a quota, with the Services in `held` that break it."""
     rules = state.pool.rules
     broken = {

@@ -20,22 +20,22 @@ from ferrolb.diagnostics.collect.intent import (
 from ferrolb.diagnostics.collect.migrating import read_migration, read_status_kinds
 from ferrolb.diagnostics.collect.move_feed import MoveFeed
 from ferrolb.diagnostics.collect.pod_logs import read_pod_logs
-from ferrolb.diagnostics.collect.reading import Survey
+from ferrolb.diagnostics.collect.reading import SnapshotReader
 from ferrolb.diagnostics.collect.saved_logs import read_saved_logs, read_saved_moves
-from ferrolb.diagnostics.collect.source import Query, SurveyError
+from ferrolb.diagnostics.collect.source import CollectError, Query
 from ferrolb.diagnostics.collect.spelling import did_you_mean
 
 __all__ = [
     "ARCHIVE_STEM",
     "PLANNED",
     "ApiSource",
+    "CollectError",
     "Explainer",
     "Gathered",
     "Intent",
     "MoveFeed",
     "Query",
-    "Survey",
-    "SurveyError",
+    "SnapshotReader",
     "ask_preflight",
     "ask_status",
     "did_you_mean",

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from ferrolb.diagnostics.collect.source import Listing, SurveyError
+from ferrolb.diagnostics.collect.source import CollectError, Listing
 from ferrolb.diagnostics.report import AboutKind
 from ferrolb.platform.kube import (
     ApiError,
@@ -51,14 +51,14 @@ class ApiSource:
             return Listing(failure=AboutKind.of(f"you may not {verb} ", resource.plural, where))
         except UnauthorizedError as error:
             text = f"The API server {self.client.server} does not accept your credentials."
-            raise SurveyError("unauthorized", text) from error
+            raise CollectError("unauthorized", text) from error
         except LoginError as error:
             text = f"The login to {self.client.server} failed: {error.cause}."
-            raise SurveyError("loginFailed", text) from error
+            raise CollectError("loginFailed", text) from error
         except ApiError as error:
             if is_outage(error) or isinstance(error, BadAnswerError):
                 text = f"No API server answers at {self.client.server}: {error}."
-                raise SurveyError("noApiServer", text) from error
+                raise CollectError("noApiServer", text) from error
             return Listing(failure=f"{resource.plural} cannot be read: {error}")
 
     async def _list(self, resource: Resource, query: Query) -> Listing:

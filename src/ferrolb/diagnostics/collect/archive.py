@@ -17,7 +17,7 @@ from typing import IO, TYPE_CHECKING, Final
 import msgspec
 from typing_extensions import override
 
-from ferrolb.diagnostics.collect.source import SurveyError
+from ferrolb.diagnostics.collect.source import CollectError
 from ferrolb.diagnostics.report import name_some
 
 if TYPE_CHECKING:
@@ -82,7 +82,7 @@ def find_archive(root: Path) -> Archive | None:
     """Return the archive that `root` is, or has somewhere below it.
 
     Raises:
-        SurveyError: there are several, or its index cannot be read.
+        CollectError: there are several, or its index cannot be read.
     """
     try:
         if root.is_dir():
@@ -95,10 +95,10 @@ def find_archive(root: Path) -> Archive | None:
         else:
             found = []
     except OSError as error:
-        raise SurveyError("badFile", f"{root} cannot be read: {error.strerror}.") from error
+        raise CollectError("badFile", f"{root} cannot be read: {error.strerror}.") from error
     if found[1:]:
         names = name_some([str(path) for path in found])
-        raise SurveyError("badFile", f"{root} has several archives; name one: {names}.")
+        raise CollectError("badFile", f"{root} has several archives; name one: {names}.")
     return Archive(found[0]) if found else None
 
 
@@ -106,25 +106,25 @@ class Archive:
     """An archive of `ferrolb gather`: a ZIP file, or the folder that it was unpacked to."""
 
     def __init__(self, path: Path) -> None:
-        """Read the index; raise `SurveyError` if that fails."""
+        """Read the index; raise `CollectError` if that fails."""
         self.path: Final = path
         try:
             with self.opened() as files:
                 data = b"".join(files.lines(INDEX, limit=_MAX_LINE_BYTES))
             if msgspec.json.decode(data, type=_Format).format != FORMAT:
                 text = f"{path} was written by a newer FerroLB: update this command."
-                raise SurveyError("badFile", text)
+                raise CollectError("badFile", text)
             self.index: Final = msgspec.json.decode(data, type=Index)
         except DamageError as error:
-            raise SurveyError("badFile", f"{error}.") from error
+            raise CollectError("badFile", f"{error}.") from error
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-            raise SurveyError("badFile", f"{INDEX} in {path} is damaged: {_AGAIN}.") from error
+            raise CollectError("badFile", f"{INDEX} in {path} is damaged: {_AGAIN}.") from error
         if self.index.time.tzinfo is None:
-            raise SurveyError("badFile", f"{INDEX} in {path} has a time without a zone.")
+            raise CollectError("badFile", f"{INDEX} in {path} has a time without a zone.")
 
     @contextmanager
     def opened(self) -> Iterator[Members]:
-        """Open the archive; raise `SurveyError` if it is damaged or not from `ferrolb gather`."""
+        """Open the archive; raise `CollectError` if it is damaged or not from `ferrolb gather`."""
         if self.path.is_dir():
             yield Members(self.path, None)
             return
@@ -132,16 +132,16 @@ class Archive:
             file = _ShortReads(self.path)
         except OSError as error:
             text = f"{self.path} cannot be read: {error.strerror}."
-            raise SurveyError("badFile", text) from error
+            raise CollectError("badFile", text) from error
         with file:
             try:
                 packed = zipfile.ZipFile(file)
             except _DAMAGE as error:
                 text = f"{self.path} is incomplete or damaged: {_AGAIN}."
-                raise SurveyError("badFile", text) from error
+                raise CollectError("badFile", text) from error
             if INDEX not in packed.NameToInfo:
                 text = f"{self.path} was not written by ferrolb gather: unpack it first."
-                raise SurveyError("badFile", text)
+                raise CollectError("badFile", text)
             yield Members(self.path, packed)
 
 

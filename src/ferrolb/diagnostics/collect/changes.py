@@ -26,7 +26,7 @@ from ferrolb.diagnostics.collect import resources
 from ferrolb.diagnostics.collect.documents import parse_documents
 from ferrolb.diagnostics.collect.groups import require_groups
 from ferrolb.diagnostics.collect.intent import PLANNED
-from ferrolb.diagnostics.collect.source import Query, SurveyError
+from ferrolb.diagnostics.collect.source import CollectError, Query
 from ferrolb.diagnostics.collect.spelling import did_you_mean
 from ferrolb.diagnostics.plan import Change, RefusedError, Step, Target
 from ferrolb.diagnostics.report import Cause, Severity, name_some
@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ferrolb.diagnostics.collect.intent import Intent
-    from ferrolb.diagnostics.collect.reading import Survey
+    from ferrolb.diagnostics.collect.reading import SnapshotReader
     from ferrolb.diagnostics.snapshot import Snapshot
     from ferrolb.model import Endpoints, JsonObject
 
@@ -69,20 +69,20 @@ _MAX_SINGLE_READS: Final = 32
 """The most Services that are fetched one by one; beyond that, listing all is cheaper."""
 
 
-async def read_change(survey: Survey, intent: Intent) -> Change:
-    """Read the cluster into `survey`; return how the input of `ferrolb plan` would change it.
+async def read_change(reader: SnapshotReader, intent: Intent) -> Change:
+    """Read the cluster into `reader`; return how the input of `ferrolb plan` would change it.
 
     Raises:
-        SurveyError: objects that the plan needs cannot be read, or do not exist.
+        CollectError: objects that the plan needs cannot be read, or do not exist.
     """
     await asyncio.gather(
-        survey.read_configuration(), survey.read_services(), survey.read_endpoints()
+        reader.read_configuration(), reader.read_services(), reader.read_endpoints()
     )
-    survey.require_installation()
-    if survey.client:
-        await require_groups(survey.client, [obj for obj in intent.applied if not _is_planned(obj)])
-    own = survey.snapshot().installation.namespace
-    usual = intent.namespace or (survey.client.namespace if survey.client else "") or "default"
+    reader.require_installation()
+    if reader.client:
+        await require_groups(reader.client, [obj for obj in intent.applied if not _is_planned(obj)])
+    own = reader.snapshot().installation.namespace
+    usual = intent.namespace or (reader.client.namespace if reader.client else "") or "default"
     deleted = [
         _with_namespace(
             target, (intent.namespace or own) if PLANNED[target.kind].group == _GROUP else usual
@@ -95,22 +95,22 @@ async def read_change(survey: Survey, intent: Intent) -> Change:
         if _is_planned(obj)
     ]
     targets = [*deleted, *(target for target, _ in applied)]
-    _require_one_installation(targets, survey.snapshot().installation.others)
-    await _read_live(survey, targets)
-    survey.require("Service", "IPAddressPool", *{target.kind for target in deleted})
-    pools = (*survey.snapshot().own("IPAddressPool"), *intent.applied)
+    _require_one_installation(targets, reader.snapshot().installation.others)
+    await _read_live(reader, targets)
+    reader.require("Service", "IPAddressPool", *{target.kind for target in deleted})
+    pools = (*reader.snapshot().own("IPAddressPool"), *intent.applied)
     if any(array_at(pool, "spec", "serviceAllocation", "namespaceSelectors") for pool in pools):
-        survey.require("Namespace")
+        reader.require("Namespace")
     if intent.drained:
-        survey.require("Node")
+        reader.require("Node")
     # An address may stay on the node that has it. A route does so only while a plugin restarts.
-    nodes = survey.snapshot().nodes.values()
-    await survey.read_announcements(with_bgp=any(node.is_plugin_restarting for node in nodes))
-    if _has_own_annotations(survey.snapshot(), intent.applied):
-        survey.require("ServiceL2Status")
-    if _needs_net_admin(survey.snapshot(), intent.applied):
-        await survey.read_controller_workloads()  # their installer decides how to grant it
-    draft = _Draft(survey.snapshot())
+    nodes = reader.snapshot().nodes.values()
+    await reader.read_announcements(with_bgp=any(node.is_plugin_restarting for node in nodes))
+    if _has_own_annotations(reader.snapshot(), intent.applied):
+        reader.require("ServiceL2Status")
+    if _needs_net_admin(reader.snapshot(), intent.applied):
+        await reader.read_controller_workloads()  # their installer decides how to grant it
+    draft = _Draft(reader.snapshot())
     for target in dict.fromkeys(deleted):
         draft.delete(target)
     for target, written in applied:
@@ -151,7 +151,7 @@ def _needs_net_admin(snapshot: Snapshot, applied: Sequence[JsonObject]) -> bool:
 def _require_one_installation(targets: Sequence[Target], others: frozenset[str]) -> None:
     for target in targets:
         if PLANNED[target.kind].group == _GROUP and target.namespace in others:
-            raise SurveyError(
+            raise CollectError(
                 "badArgument",
                 f"{target} belongs to another installation: use --lb-namespace={target.namespace}.",
             )
@@ -172,7 +172,7 @@ def _with_namespace(target: Target, namespace: str) -> Target:
     return target._replace(namespace=(target.namespace or namespace) if is_namespaced else "")
 
 
-async def _read_live(survey: Survey, targets: Sequence[Target]) -> None:
+async def _read_live(reader: SnapshotReader, targets: Sequence[Target]) -> None:
     """Fetch in full the objects that a plan changes; a snapshot has only some of their fields."""
     kinds = {PLANNED[target.kind] for target in targets}
     lists = {resource for resource in kinds if resource.group != _GROUP}
@@ -186,13 +186,13 @@ async def _read_live(survey: Survey, targets: Sequence[Target]) -> None:
     reads = []
     if len(services) <= _MAX_SINGLE_READS:
         lists.discard(kube.SERVICES)
-        existing = survey.snapshot().services
+        existing = reader.snapshot().services
         reads = [
-            survey.read_objects(kube.SERVICES, Query(namespace=namespace, name=name))
+            reader.read_objects(kube.SERVICES, Query(namespace=namespace, name=name))
             for _, namespace, name in services
             if ServiceKey(namespace, name) in existing
         ]
-    await asyncio.gather(*reads, *map(survey.read_objects, lists))
+    await asyncio.gather(*reads, *map(reader.read_objects, lists))
 
 
 @cache
@@ -221,7 +221,7 @@ class _Draft:
             known = {*self._existing, *(Target("Service", *key) for key in self._snapshot.services)}
             others = (other for other in known if other.kind == target.kind)
             hint = did_you_mean(target.name, ((other.name, _argument(other)) for other in others))
-            raise SurveyError("notFound", f"There is no {target} to delete.{hint}")
+            raise CollectError("notFound", f"There is no {target} to delete.{hint}")
         if target.kind == "Namespace":
             services = (Target("Service", *key) for key in self._snapshot.services)
             for contained in sorted({*services, *self._existing}):
@@ -250,7 +250,7 @@ class _Draft:
         drained = frozenset(NodeName(node.strip().removeprefix("node/")) for node in intent.drained)
         if missing := drained.difference(self._snapshot.nodes):
             hint = did_you_mean(min(missing), ((node, node) for node in self._snapshot.nodes))
-            raise SurveyError("notFound", f"There is no node {quote_short(min(missing))}.{hint}")
+            raise CollectError("notFound", f"There is no node {quote_short(min(missing))}.{hint}")
         unknown = []
         others = (obj for obj in intent.applied if not (_is_planned(obj) or _is_plain_secret(obj)))
         if kinds := {text_at(obj, "kind") for obj in others}:

@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.collect.inputs import MAX_INPUT_BYTES
-from ferrolb.diagnostics.collect.source import SurveyError
+from ferrolb.diagnostics.collect.source import CollectError
 from ferrolb.model import array_at, object_at, text_at
 from ferrolb.platform.kube import YamlError, decode_text, load_yaml_stream, parse_number
 
@@ -46,17 +46,17 @@ def parse_documents(data: bytes, name: str, *, is_typed: bool = False) -> list[J
     character that only looks like a space.
 
     Raises:
-        SurveyError: the data cannot be parsed.
+        CollectError: the data cannot be parsed.
     """
     for magic, method in _COMPRESSED.items():
         if data.startswith(magic):
-            raise SurveyError("badFile", f"{name} is compressed with {method}: unpack it first.")
+            raise CollectError("badFile", f"{name} is compressed with {method}: unpack it first.")
     try:
         documents = _parse(decode_text(data), is_typed=is_typed)
     except YamlError as error:
-        raise SurveyError("badFile", f"{name} {_describe(decode_text(data), error)}.") from error
+        raise CollectError("badFile", f"{name} {_describe(decode_text(data), error)}.") from error
     except MemoryError:
-        raise SurveyError("badFile", f"{name} does not fit into the memory.") from None
+        raise CollectError("badFile", f"{name} does not fit into the memory.") from None
     return [obj for document in documents for obj in _flatten(document)]
 
 

@@ -11,7 +11,7 @@ from ferrolb.diagnostics.collect.archive import find_archive
 from ferrolb.diagnostics.collect.archived import ArchiveSource
 from ferrolb.diagnostics.collect.documents import parse_documents
 from ferrolb.diagnostics.collect.inputs import MAX_SAVED_JSON_BYTES, read_file
-from ferrolb.diagnostics.collect.source import Listing, SurveyError
+from ferrolb.diagnostics.collect.source import CollectError, Listing
 from ferrolb.diagnostics.report import AboutKind
 from ferrolb.model import text_at
 
@@ -29,13 +29,13 @@ def read_documents(path: Path) -> list[JsonObject]:
     """Return the objects in a saved file.
 
     Raises:
-        SurveyError: it cannot be read, or is too large.
+        CollectError: it cannot be read, or is too large.
     """
     return parse_documents(read_file(path, json_limit=MAX_SAVED_JSON_BYTES), str(path))
 
 
 def open_saved(root: Path) -> FileSource | ArchiveSource:
-    """Open the files or archive of `--from`; raise `SurveyError` if nothing is readable."""
+    """Open the files or archive of `--from`; raise `CollectError` if nothing is readable."""
     archive = find_archive(root)
     return ArchiveSource(archive) if archive else FileSource(root)
 
@@ -53,15 +53,15 @@ class FileSource:
         try:
             paths = sorted(below) if root.is_dir() else [root]
         except OSError as error:
-            raise SurveyError("badFile", f"{root} cannot be read: {error.strerror}.") from error
+            raise CollectError("badFile", f"{root} cannot be read: {error.strerror}.") from error
         for path in paths:
             try:
                 for obj in read_documents(path):
                     self._add(obj)
-            except SurveyError as error:
+            except CollectError as error:
                 self.skipped.append(str(error))
         if not self._objects:
-            raise SurveyError(
+            raise CollectError(
                 "badFile", next(iter(self.skipped), f"{root} has no Kubernetes objects.")
             )
 

@@ -8,8 +8,8 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ferrolb.diagnostics.collect.live import LiveSource
-from ferrolb.diagnostics.collect.reading import Survey
-from ferrolb.diagnostics.collect.source import SurveyError
+from ferrolb.diagnostics.collect.reading import SnapshotReader
+from ferrolb.diagnostics.collect.source import CollectError
 from ferrolb.diagnostics.report import Answer, Severity
 from ferrolb.platform.kube import half_to_full
 from ferrolb.platform.reconcile import Backoff
@@ -36,14 +36,14 @@ _RETRY: Final = Backoff(base_s=0.5, cap_s=15.0)
 
 
 async def follow_answers(
-    client: ApiClient, question: Callable[[Survey], Awaitable[T]], *, lb_namespace: str = ""
+    client: ApiClient, question: Callable[[SnapshotReader], Awaitable[T]], *, lb_namespace: str = ""
 ) -> AsyncGenerator[T | Answer, None]:
     """Rerun a command's `question` after each change in the cluster, and yield its answer.
 
     While the cluster cannot be read, the answer is "not known".
 
     Raises:
-        SurveyError: the first answer failed, or waiting cannot help.
+        CollectError: the first answer failed, or waiting cannot help.
     """
     source = LiveSource(client)
     clock = asyncio.get_running_loop().time
@@ -56,11 +56,13 @@ async def follow_answers(
             source.changed.clear()
             began = clock()
             try:
-                answer: T | Answer = await question(Survey(source, lb_namespace=lb_namespace))
+                answer: T | Answer = await question(
+                    SnapshotReader(source, lb_namespace=lb_namespace)
+                )
                 await source.drop_unused()
                 has_answered = True
                 outage = None
-            except SurveyError as error:
+            except CollectError as error:
                 # a starting API server refuses requests until it has read the roles
                 if not has_answered or error.code in {"notWatchable", "unauthorized"}:
                     raise
@@ -88,6 +90,6 @@ async def _wait_for_change(source: LiveSource, took_s: float) -> None:
     await asyncio.sleep(max(_SETTLE_S, took_s))
 
 
-def _unknown_answer(error: SurveyError) -> Answer:
+def _unknown_answer(error: CollectError) -> Answer:
     since = f"everything, since {datetime.now(UTC):%H:%M:%S} UTC"
     return Answer(severity=Severity.UNKNOWN, code=error.code, verdict=str(error), unknown=(since,))

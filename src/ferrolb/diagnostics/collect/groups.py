@@ -5,7 +5,7 @@ from __future__ import annotations
 from difflib import get_close_matches
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.diagnostics.collect.source import SurveyError
+from ferrolb.diagnostics.collect.source import CollectError
 from ferrolb.model import array_at, quote_short, text_at
 from ferrolb.platform.kube import ApiError, ApiPath, parse_object
 
@@ -42,7 +42,7 @@ def is_typo(written: str, meant: str) -> bool:
 
 
 async def require_groups(client: ApiClient, objects: Sequence[JsonObject]) -> None:
-    """Raise `SurveyError` if one of the manifests `objects` has an unknown API group.
+    """Raise `CollectError` if one of the manifests `objects` has an unknown API group.
 
     A group is known if the cluster serves it, or if a CRD or APIService in `objects` defines it.
     """
@@ -62,7 +62,7 @@ async def require_groups(client: ApiClient, objects: Sequence[JsonObject]) -> No
     for obj in wanted:
         if served and (group := group_of(obj)) not in served:
             similar = get_close_matches(group[:_MAX_GROUP_CHARS], served, n=1, cutoff=_SIMILAR)
-            raise SurveyError(
+            raise CollectError(
                 "badFile",
                 f"The cluster has no API group {quote_short(group)}, which the "
                 f"{text_at(obj, 'kind')} {quote_short(text_at(obj, 'metadata', 'name'))} names"

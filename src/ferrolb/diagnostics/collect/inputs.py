@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 from typing import IO, TYPE_CHECKING, Final
 
-from ferrolb.diagnostics.collect.source import SurveyError
+from ferrolb.diagnostics.collect.source import CollectError
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -37,7 +37,7 @@ _BUILDERS: Final = {"kubectl": "kustomize", "kustomize": "build"}
 
 
 def read_stream(stream: IO[bytes], name: str, *, limit: int = MAX_INPUT_BYTES) -> bytes:
-    """Read a stream to its end; raise `SurveyError` as soon as it exceeds `limit` bytes."""
+    """Read a stream to its end; raise `CollectError` as soon as it exceeds `limit` bytes."""
     pieces, size = [], 0
     while piece := stream.read(_PIECE_BYTES):
         pieces.append(piece)
@@ -51,7 +51,7 @@ def read_file(path: Path, *, json_limit: int = MAX_INPUT_BYTES) -> bytes:
     """Return a file's content; `json_limit` is for a regular file that begins like JSON.
 
     Raises:
-        SurveyError: it cannot be read, or is too large.
+        CollectError: it cannot be read, or is too large.
     """
     try:
         with path.open("rb") as file:
@@ -63,18 +63,18 @@ def read_file(path: Path, *, json_limit: int = MAX_INPUT_BYTES) -> bytes:
                 raise too_large(str(path), limit, json_limit=json_limit)
             return read_stream(file, str(path), limit=limit)
     except OSError as error:
-        raise SurveyError("badFile", f"{path} cannot be read: {error.strerror}.") from error
+        raise CollectError("badFile", f"{path} cannot be read: {error.strerror}.") from error
     except MemoryError:
-        raise SurveyError("badFile", f"{path} does not fit into the memory.") from None
+        raise CollectError("badFile", f"{path} does not fit into the memory.") from None
 
 
 def build_kustomization(folder: Path) -> bytes:
-    """Return what `kubectl kustomize` prints; raise `SurveyError` with its message if it fails."""
+    """Return what `kubectl kustomize` prints; raise `CollectError` with its message if it fails."""
     found = ((path, word) for name, word in _BUILDERS.items() if (path := shutil.which(name)))
     builder = next(found, None)
     if builder is None:
         text = f"{folder} is a kustomization, and neither kubectl nor kustomize is on the PATH."
-        raise SurveyError("badFile", text)
+        raise CollectError("badFile", text)
     try:
         with (
             tempfile.TemporaryFile() as errors,
@@ -92,16 +92,16 @@ def build_kustomization(folder: Path) -> bytes:
             errors.seek(max(0, errors.seek(0, os.SEEK_END) - _MAX_ERROR_BYTES))
             lines = errors.read().decode(errors="replace").splitlines()
     except OSError as error:
-        raise SurveyError("badFile", f"{builder[0]} cannot be run: {error.strerror}.") from error
+        raise CollectError("badFile", f"{builder[0]} cannot be run: {error.strerror}.") from error
     why = " ".join(line.strip() for line in lines if not line.startswith("#"))  # not its warnings
     why = why.removeprefix("error: ").removeprefix("Error: ") or f"status {process.returncode}"
-    raise SurveyError("badFile", f"Kustomize cannot build {folder}: {why}.")
+    raise CollectError("badFile", f"Kustomize cannot build {folder}: {why}.")
 
 
-def too_large(name: str, limit: int, *, json_limit: int = 0) -> SurveyError:
+def too_large(name: str, limit: int, *, json_limit: int = 0) -> CollectError:
     """Return the error for input beyond a limit."""
     other = f"; a JSON file may have {json_limit >> 20} MiB" if json_limit > limit else ""
-    return SurveyError("badFile", f"{name} is larger than the limit of {limit >> 20} MiB{other}.")
+    return CollectError("badFile", f"{name} is larger than the limit of {limit >> 20} MiB{other}.")
 
 
 def _is_like_json(start: bytes) -> bool:

@@ -17,7 +17,7 @@ from ferrolb.diagnostics.collect.inputs import (
     read_stream,
     too_large,
 )
-from ferrolb.diagnostics.collect.source import SurveyError
+from ferrolb.diagnostics.collect.source import CollectError
 from ferrolb.diagnostics.collect.spelling import did_you_mean
 from ferrolb.diagnostics.plan import Target
 from ferrolb.model import object_at, quote_short, text_at
@@ -94,12 +94,12 @@ def find_kind(name: str) -> kube.Resource | None:
 
 
 def parse_target(text: str) -> Target:
-    """Parse `KIND/NAME` or `KIND/NAMESPACE/NAME`; raise `SurveyError` for anything else."""
+    """Parse `KIND/NAME` or `KIND/NAMESPACE/NAME`; raise `CollectError` for anything else."""
     kind, *names = (part.strip() for part in text.split("/"))
     resource = find_kind(kind)
     if resource is None or len(names) not in (1, 1 + resource.namespaced) or not all(names):
         hint = "" if resource else did_you_mean(kind, ((name, name) for name in _NAMES))
-        raise SurveyError(
+        raise CollectError(
             "badArgument",
             f"{quote_short(text)} is not KIND/NAME or KIND/NAMESPACE/NAME "
             f"with one of the kinds {', '.join(PLANNED)}.{hint}",
@@ -113,7 +113,7 @@ def read_applied(
     """Return the objects of `-f` and `-k`. Nothing is parsed unless all of it is within the limit.
 
     Raises:
-        SurveyError: `kubectl apply` would fail, or the input is too large.
+        CollectError: `kubectl apply` would fail, or the input is too large.
     """
     inputs = {
         _label(argument): _contents(argument, is_recursive=is_recursive) for argument in files
@@ -131,7 +131,7 @@ def read_applied(
     for name, input_files in contents.items():
         found = [obj for file, data in input_files for obj in _parse_and_check(data, file)]
         if not found:
-            raise SurveyError("badFile", f"{name} has no Kubernetes objects.")
+            raise CollectError("badFile", f"{name} has no Kubernetes objects.")
         objects += found
     return objects
 
@@ -148,7 +148,7 @@ def _contents(name: str, *, is_recursive: bool) -> Iterator[tuple[str, bytes]]:
         yield _label(name), read_stream(sys.stdin.buffer, _label(name))
     elif name.startswith(("http://", "https://")):
         text = "A plan fetches no URL: pipe the file into `ferrolb plan -f -`."
-        raise SurveyError("badArgument", text)
+        raise CollectError("badArgument", text)
     elif path.name in _KUSTOMIZATIONS and os.path.isfile(path):  # noqa: PTH113
         yield from _build_kustomization(path.parent)
     elif any(os.path.isfile(path / file_name) for file_name in _KUSTOMIZATIONS):  # noqa: PTH113
@@ -170,7 +170,7 @@ def _parse_and_check(data: bytes, file: str) -> list[JsonObject]:
     objects = parse_documents(data, file, is_typed=True)
     for number, obj in enumerate(objects, start=1):
         if problem := _problem(obj):
-            raise SurveyError("badFile", f"{file}: object {number} {problem}.")
+            raise CollectError("badFile", f"{file}: object {number} {problem}.")
     return objects
 
 

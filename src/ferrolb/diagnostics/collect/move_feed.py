@@ -13,8 +13,8 @@ from ferrolb.diagnostics.collect.pod_logs import (
     log_lines,
     read_previous,
 )
-from ferrolb.diagnostics.collect.reading import Survey
-from ferrolb.diagnostics.collect.source import SurveyError
+from ferrolb.diagnostics.collect.reading import SnapshotReader
+from ferrolb.diagnostics.collect.source import CollectError
 from ferrolb.diagnostics.history import Log, Moves, find_moves
 from ferrolb.platform.kube import ApiError, ForbiddenError, NotFoundError, SilentError, half_to_full
 from ferrolb.platform.reconcile import Backoff
@@ -89,8 +89,8 @@ class MoveFeed:
 
     async def _read_pods(self, source: LiveSource, group: asyncio.TaskGroup) -> bool:
         try:
-            found = await Survey(source, lb_namespace=self._lb_namespace).read_programs()
-        except SurveyError as error:
+            found = await SnapshotReader(source, lb_namespace=self._lb_namespace).read_programs()
+        except CollectError as error:
             self._problem = str(error).removesuffix(".")
             return False
         pods = {pod.name: pod for pod in found if pod.component == "speaker"}

@@ -15,7 +15,7 @@ from ferrolb.platform.timeouts import timeout
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Mapping
 
-    from ferrolb.diagnostics.collect.reading import Survey
+    from ferrolb.diagnostics.collect.reading import SnapshotReader
     from ferrolb.diagnostics.snapshot import ProgramPod
     from ferrolb.platform.kube import ApiClient
 
@@ -49,9 +49,9 @@ class Lines(Protocol):
         """Receive one line of the log."""
 
 
-async def read_pod_logs(survey: Survey, client: ApiClient) -> tuple[list[Log], list[str]]:
+async def read_pod_logs(reader: SnapshotReader, client: ApiClient) -> tuple[list[Log], list[str]]:
     """Return the logs of all controllers and speakers, and what could not be read."""
-    pods = await survey.read_programs()
+    pods = await reader.read_programs()
     logs = {pod.name: Log(pod.name) for pod in pods}
     failures = dict.fromkeys(logs, f"not finished in {_TOTAL_S:g} s")
     previous: list[Log] = []

@@ -16,7 +16,7 @@ from ferrolb.diagnostics.collect.api import ApiSource
 from ferrolb.diagnostics.collect.archived import ArchiveSource
 from ferrolb.diagnostics.collect.backends import read_namespace_backends
 from ferrolb.diagnostics.collect.files import FileSource
-from ferrolb.diagnostics.collect.source import Query, SurveyError
+from ferrolb.diagnostics.collect.source import CollectError, Query
 from ferrolb.diagnostics.snapshot import (
     DEFAULT_NAMESPACE,
     Snapshot,
@@ -53,7 +53,7 @@ T = TypeVar("T")
 _ALL: Final = Query()
 
 
-class Survey:
+class SnapshotReader:
     """Reads objects from a `Source` into a snapshot, and records the kinds that it cannot read."""
 
     def __init__(self, source: Source, *, lb_namespace: str = "") -> None:
@@ -86,17 +86,17 @@ class Survey:
         )
 
     def require(self, *kinds: str) -> None:
-        """Raise `SurveyError` if one of these kinds could not be read."""
+        """Raise `CollectError` if one of these kinds could not be read."""
         if missing := [self._unread[kind] for kind in kinds if kind in self._unread]:
-            raise SurveyError("notReadable", f"The answer is not known: {'; '.join(missing)}.")
+            raise CollectError("notReadable", f"The answer is not known: {'; '.join(missing)}.")
 
     def require_installation(self) -> None:
-        """Raise `SurveyError` if controller and speakers run only outside the given namespace."""
+        """Raise `CollectError` if controller and speakers run only outside the given namespace."""
         snapshot = self.snapshot()
         found = snapshot.installation
         is_there = found.is_found or snapshot.speaker_workloads
         if found.others and not (is_there or snapshot.own(kube.IP_ADDRESS_POOLS.kind)):
-            raise SurveyError(
+            raise CollectError(
                 "notFound",
                 f"There is no installation in the namespace {found.namespace}; "
                 f"try --lb-namespace={min(found.others)}.",
@@ -188,7 +188,7 @@ class Survey:
         return None if listing.failure else [obj for obj in found if program_of(obj)]
 
     async def read_programs(self) -> list[ProgramPod]:
-        """Return the installation's Pods that have a node; raise `SurveyError` if not readable."""
+        """Return the installation's Pods that have a node; raise `CollectError` if not readable."""
         found = await asyncio.gather(
             *(self._search(kube.PODS, query, _decode_pod) for query in resources.PROGRAMS)
         )

@@ -32,7 +32,7 @@ def read_saved_logs(root: Path) -> tuple[list[Log], list[str]]:
     """Return the logs in a file or below a directory, and what could not be read.
 
     Raises:
-        SurveyError: it is an archive that cannot be opened.
+        CollectError: it is an archive that cannot be opened.
     """
     if archive := find_archive(root):
         return _read_archived(archive)

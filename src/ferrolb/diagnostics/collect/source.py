@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import Resource
 
 
-class SurveyError(Exception):
+class CollectError(Exception):
     """A command cannot read what it needs: print the message and exit with status 2."""
 
     def __init__(self, code: str, sentence: str) -> None:
@@ -65,4 +65,4 @@ class Source(Protocol):
     """A reader of Kubernetes objects: from an API server, saved files or an archive."""
 
     async def read(self, resource: Resource, query: Query) -> Listing:
-        """Return the selected objects; raise `SurveyError` if nothing at all can be read."""
+        """Return the selected objects; raise `CollectError` if nothing at all can be read."""

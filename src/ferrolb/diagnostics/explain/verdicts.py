@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class Verdicts:
-    """Judges the Services that a census examines. In a large cluster, the others get no verdict."""
+    """Judges the Services that `ServiceCounts` examines. In a large cluster, that is not all."""
 
     def __init__(
         self,

@@ -90,7 +90,7 @@ def answer_plan(
     effects = [effect for effect in all_effects if effect.code not in ignore]
     applied = {f"{step.target.kind}/{step.target.name}" for step in change.steps}
     known = {cause for cause in _problems(comparison.before) if cause.subject not in applied}
-    breaches = _new_breaches(comparison)
+    violations = _new_violations(comparison)
     secrets = check_secrets(comparison.after.snapshot, change)
     restarted = [
         restart
@@ -102,7 +102,7 @@ def answer_plan(
         *secrets.problems,
         *sources.problems,
         *(restart.as_cause() for restart in restarted),
-        *map(_breach_cause, breaches),
+        *map(_violation_cause, violations),
         *_unmet_requests(comparison),
         *_widened_advertisements(comparison),
     )
@@ -139,17 +139,17 @@ def answer_plan(
         footer = f"{count_of(kept, 'Service')} {'keeps' if kept == 1 else 'keep'} address and node."
         footer += f" {worst.sentence}" if worst else ""
         if output == "wide" and "ruleBroken" not in ignore:
-            breach_lines = (
-                Cause(str(key), f"breaks {breach.rule}")
-                for breach in breaches
-                for key in breach.services
+            violation_lines = (
+                Cause(str(key), f"breaks {violation.rule}")
+                for violation in violations
+                for key in violation.services
             )
-            answer = replace(answer, causes=(*answer.causes, *breach_lines))
+            answer = replace(answer, causes=(*answer.causes, *violation_lines))
         return _with_table(answer, effects, footer=footer, is_wide=output == "wide")
     details: JsonObject = {
         "changes": [_json(effect, outlooks[effect.key]) for effect in effects],
         "unchanged": kept,
-        "brokenRules": [*map(_breach_json, breaches)],
+        "brokenRules": [*map(_violation_json, violations)],
         "restartedSessions": [restart.as_json() for restart in restarted],
     }
     return replace(answer, details=details)
@@ -166,7 +166,7 @@ def _hand_over(
         begin = ["annotate", "--overwrite", "node", *nodes, f"{MAINTENANCE_ANNOTATION}=true"]
         end = ["annotate", "node", *nodes, f"{MAINTENANCE_ANNOTATION}-"]
     yield command("kubectl", *begin)
-    if connections and connections.fate is ConnectionOutcome.KEPT:
+    if connections and connections.outcome is ConnectionOutcome.KEPT:
         yield command(
             "kubectl",
             "wait",
@@ -213,39 +213,41 @@ def _selects_every_pool(state: Decisions) -> dict[ObjectRef, bool]:
     return {ref: kind[ref].selects_every_pool for kind in kinds for ref in kind}
 
 
-def _new_breaches(comparison: Comparison) -> list[RuleViolation]:
+def _new_violations(comparison: Comparison) -> list[RuleViolation]:
     """Return the pool restrictions that Services would newly violate by keeping their addresses.
 
     These are excluded addresses, retirement, classes, reservations and the limit per namespace.
     """
     known = {
-        (breach.pool, breach.rule, breach.detail): set(breach.services)
-        for breach in comparison.before.breaches
+        (violation.pool, violation.rule, violation.detail): set(violation.services)
+        for violation in comparison.before.violations
     }
     return [
-        replace(breach, services=services)
-        for breach in comparison.after.breaches
+        replace(violation, services=services)
+        for violation in comparison.after.violations
         if (
             services := tuple(
                 sorted(
-                    set(breach.services)
-                    - known.get((breach.pool, breach.rule, breach.detail), set())
+                    set(violation.services)
+                    - known.get((violation.pool, violation.rule, violation.detail), set())
                 )
             )
         )
     ]
 
 
-def _breach_cause(breach: RuleViolation) -> Cause:
+def _violation_cause(violation: RuleViolation) -> Cause:
     """Return an output line on Services that would keep addresses which their pool now forbids."""
-    subject = f"{POOL_KIND}/{breach.pool}"
-    return Cause(subject, f"{breach.rule}: {breach.text}", "ruleBroken", severity=Severity.WARNING)
+    subject = f"{POOL_KIND}/{violation.pool}"
+    return Cause(
+        subject, f"{violation.rule}: {violation.text}", "ruleBroken", severity=Severity.WARNING
+    )
 
 
-def _breach_json(breach: RuleViolation) -> JsonObject:
+def _violation_json(violation: RuleViolation) -> JsonObject:
     """Return as JSON a pool restriction, such as an exclusion, and the Services that violate it."""
-    services = [str(key) for key in breach.services]
-    return {"pool": breach.pool, "rule": breach.rule.value, "services": [*services]}
+    services = [str(key) for key in violation.services]
+    return {"pool": violation.pool, "rule": violation.rule.value, "services": [*services]}
 
 
 def _unmet_requests(comparison: Comparison) -> Iterator[Cause]:
@@ -410,7 +412,7 @@ def _json(effect: Effect, connections: ConnectionPrediction | None) -> JsonObjec
         "now": _placement_json(effect.now),
         "then": _placement_json(effect.then),
         "why": effect.why,
-        "connections": connections.fate.value if connections else None,
+        "connections": connections.outcome.value if connections else None,
     }
 
 

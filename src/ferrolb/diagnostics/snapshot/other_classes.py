@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ferrolb.model import Service, ServiceKey
 
 
-def refused_guests(services: Collection[Service], view: View) -> dict[ServiceKey, str]:
+def refused_other_classes(services: Collection[Service], view: View) -> dict[ServiceKey, str]:
     """Return why Services are not announced whose class is in `ferrolb.io/announce-classes`."""
     pools = view.pools.pools.values()
     listed = {name for pool in pools for name in pool.rules.announced_classes}

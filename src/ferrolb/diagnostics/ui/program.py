@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from ferrolb.diagnostics.collect import SurveyError
+from ferrolb.diagnostics.collect import CollectError
 from ferrolb.diagnostics.report import Answer, Severity
 from ferrolb.diagnostics.ui.guard import Keys
 from ferrolb.diagnostics.ui.reader import Reader
@@ -50,13 +50,13 @@ def serve_page(origin: Origin, *, port: int, ready: Callable[[str, str], None]) 
     to pass on a browser's command line.
 
     Raises:
-        SurveyError: the port cannot be bound, the first read of the cluster failed, or the HTTP
+        CollectError: the port cannot be bound, the first read of the cluster failed, or the HTTP
             server's process ended with an error.
     """
     try:
         listener = bind_socket(_HOST, port)
     except StartupError as error:
-        raise SurveyError("notServed", f"ferrolb ui {error}.") from error
+        raise CollectError("notServed", f"ferrolb ui {error}.") from error
     base = f"http://{_HOST}:{listener.getsockname()[1]}"
     keys = Keys()
     updates, server_updates = multiprocessing.Pipe()
@@ -85,7 +85,7 @@ def serve_page(origin: Origin, *, port: int, ready: Callable[[str, str], None]) 
     finally:
         server.join()
     if server.exitcode:
-        raise SurveyError("notServed", f"The page's server ended with status {server.exitcode}.")
+        raise CollectError("notServed", f"The page's server ended with status {server.exitcode}.")
 
 
 def _serve(updates: Connection, questions: Connection, listener: socket.socket, keys: Keys) -> None:

@@ -13,10 +13,10 @@ from msgspec.structs import replace
 
 from ferrolb.diagnostics.collect import (
     ApiSource,
+    CollectError,
     MoveFeed,
     Query,
-    Survey,
-    SurveyError,
+    SnapshotReader,
     follow_answers,
     open_saved,
     read_everything,
@@ -79,17 +79,17 @@ class Reader:
         """Read the cluster and follow it while possible; call `ready` after the first read.
 
         Raises:
-            SurveyError: the first reading failed.
+            CollectError: the first reading failed.
         """
         origin = self._origin
         if origin.saved is None:
             async with origin.connect() as client:
                 await self._follow(client, ready)
             return
-        survey = Survey(open_saved(origin.saved), lb_namespace=origin.lb_namespace)
+        reader = SnapshotReader(open_saved(origin.saved), lb_namespace=origin.lb_namespace)
         self._update = Update(source=escape(str(origin.saved)), is_saved=True)
         self._moves = read_saved_moves(origin.saved)
-        self._show(Overview(await read_everything(survey)))
+        self._show(Overview(await read_everything(reader)))
         ready()
 
     async def _follow(self, client: ApiClient, ready: Callable[[], None]) -> None:
@@ -106,7 +106,7 @@ class Reader:
                 try:
                     async for reading in readings:
                         self._show(reading)
-                except SurveyError as error:
+                except CollectError as error:
                     do = (advice("correct this, then start ferrolb ui again"),)
                     self._show(
                         Answer(
@@ -116,13 +116,13 @@ class Reader:
                 for task in tasks:
                     task.cancel()
 
-    async def _read(self, client: ApiClient, survey: Survey) -> Overview:
+    async def _read(self, client: ApiClient, reader: SnapshotReader) -> Overview:
         loop = asyncio.get_running_loop()
         began = loop.time()
         timer = loop.call_later(self._took_s + _LATE_S, self._report_late)
         try:
             await ApiSource(client).read(SERVICES, _PROBE)
-            overview = Overview(await read_everything(survey))
+            overview = Overview(await read_everything(reader))
         finally:
             timer.cancel()
         self._took_s = loop.time() - began

@@ -110,7 +110,7 @@ class ChildProcesses:
 async def gathered(
     place: WorkDirectory, environment: Mapping[str, str]
 ) -> AsyncIterator[ChildProcesses]:
-    """Give a crew without members; end all of them behind."""
+    """Yield an empty set of child processes, and end them all afterwards."""
     children = ChildProcesses(place, environment)
     try:
         yield children

@@ -40,7 +40,7 @@ class SessionObserver:
         self._bfd = bfd
         self._routers = routers
         self._now = now
-        self._onsets: FirstSeen[tuple[str, float], datetime] = FirstSeen()
+        self._first_seen: FirstSeen[tuple[str, float], datetime] = FirstSeen()
         self._foreign: frozenset[ForeignSocket] = frozenset()
         self._scanned: dict[str, bool] = {}
         self._rests_until = self._due_at = float("-inf")
@@ -66,8 +66,8 @@ class SessionObserver:
     def facts(self, wall: datetime) -> tuple[SessionFacts, ...]:
         """Return the BGP sessions' states for the ConfigurationState, those that are down first."""
         routers = {(router.peer.name, router.record.since): router for router in self._routers()}
-        onsets = self._onsets.observe(routers, wall)
-        found = (self._facts_of(routers[key], since) for key, since in onsets.items())
+        first_seen = self._first_seen.observe(routers, wall)
+        found = (self._facts_of(routers[key], since) for key, since in first_seen.items())
         return tuple(sorted(found, key=lambda session: (session.is_up, session.peer)))
 
     def _facts_of(self, router: Router, since: datetime) -> SessionFacts:

@@ -19,7 +19,7 @@ from tests.support.announcing import (
 )
 from tests.support.builders import make_pool, make_service
 
-from ferrolb.decisions.announce import addresses_of, decide, guests_of, parts_of
+from ferrolb.decisions.announce import addresses_of, decide, other_class_services, parts_of
 from ferrolb.decisions.election import (
     MARK,
     PROTOCOL,
@@ -206,7 +206,7 @@ def announced(*services, **settings):
         make_pool("b", "10.1.0.0/24"),
     ]
     view = cluster(pools=pools, **settings)
-    view = replace(view, guests=guests_of(services, view))
+    view = replace(view, of_other_classes=other_class_services(services, view))
     return view, {one.key.name for one in services if leader(view, one)}
 
 

@@ -126,10 +126,10 @@ def test_an_address_that_is_kept_for_now_still_counts_in_its_pool():
 def test_a_breach_names_pool_rule_and_services(rules, what):
     w = World(lb_class="ours").set_pools(make_pool("p"))
     w.apply(make_service("b", lb_class="ours")).apply(make_service("a", lb_class="ours"))
-    breaches = w.set_pools(ruled_pool("p", "10.0.0.0/24", **rules)).engine.breaches()
+    violations = w.set_pools(ruled_pool("p", "10.0.0.0/24", **rules)).engine.violations()
     expected = [] if what is None else [("p", (make_key("a"), make_key("b")))]
-    assert [(one.pool, one.services) for one in breaches] == expected
-    assert all(f"these Services keep {what}, and" in one.text for one in breaches)
+    assert [(one.pool, one.services) for one in violations] == expected
+    assert all(f"these Services keep {what}, and" in one.text for one in violations)
 
 
 def test_a_full_pool_for_the_services_class_is_called_full():
@@ -142,7 +142,7 @@ def test_an_address_that_is_kept_for_now_breaks_no_rule_about_classes():
     pool = ruled_pool("p", "10.0.0.0/24", classes="ours")
     w = World(lb_class="ours").set_pools(pool).apply(make_service(lb_class="ours"))
     w.set_pools(replace(pool, allocation=make_pool(namespaces=["other"]).allocation))
-    assert (w.last().verdict.reason, w.engine.breaches()) == (Reason.KEPT_FOR_NOW, ())
+    assert (w.last().verdict.reason, w.engine.violations()) == (Reason.KEPT_FOR_NOW, ())
 
 
 @pytest.mark.parametrize("rules", [{}, {"max_per_namespace": "2"}])

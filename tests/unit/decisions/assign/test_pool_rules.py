@@ -54,10 +54,10 @@ def test_an_excluded_address_is_not_shared_anew_nor_given_again():
 def test_a_new_rule_takes_nothing_away_and_lists_who_breaks_it(rules, refusal):
     w = world().apply(several(count=2)).set_pools(pool(**rules)).wait(10).restart().wait(10)
     assert w.ips() == ["10.0.0.1", "10.0.0.2"]
-    (breach,) = w.engine.breaches()
-    assert breach.services == (make_key("svc"),)
+    (violation,) = w.engine.violations()
+    assert violation.services == (make_key("svc"),)
     assert reason(w.apply(make_service("new", pool="p")), "new") is refusal
-    assert not w.delete("svc").engine.breaches()
+    assert not w.delete("svc").engine.violations()
     assert w.set_pools(pool()).ips("new")
 
 

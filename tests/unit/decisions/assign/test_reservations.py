@@ -30,8 +30,8 @@ def dual(policy, name="svc"):
 
 
 def remark(w):
-    (breach,) = w.engine.breaches()
-    return breach.text
+    (violation,) = w.engine.violations()
+    return violation.text
 
 
 def test_earlier_services_do_not_get_it_even_from_a_full_pool():
@@ -76,7 +76,7 @@ def test_the_named_service_waits_for_the_present_holder():
     assert (w.restart().wait(10).ips("a"), w.ips()) == ([ONE], [])
     assert '"default/svc", but stays assigned to "default/a"' in remark(w)
     assert w.delete("a").ips() == [ONE]
-    assert not w.engine.breaches()
+    assert not w.engine.violations()
 
 
 @pytest.mark.parametrize(
@@ -99,7 +99,7 @@ def test_the_other_family_comes_from_the_same_pool(policy, ip, ips):
 @pytest.mark.parametrize("policy", DUAL)
 def test_a_family_that_is_added_later_gets_its_reserved_address(policy):
     w = world(f"{LINE}, fd00::3").apply(make_service())
-    assert (w.ips(), w.engine.breaches()) == ([ONE], ())
+    assert (w.ips(), w.engine.violations()) == ([ONE], ())
     assert w.apply(dual(policy)).ips() == [ONE, "fd00::3"]
 
 
@@ -158,9 +158,9 @@ def test_only_the_service_of_a_bad_line_waits(bad):
 def test_a_line_that_nearly_names_a_service_gets_a_remark(name):
     w = world(f"{name} = {ONE}").apply(make_service("web-1"))
     assert f'"{name}"' in remark(w)
-    assert not w.apply(make_service(name)).engine.breaches()
+    assert not w.apply(make_service(name)).engine.violations()
 
 
 @pytest.mark.parametrize("name", ["default/web-2", "default/mail", "dns/wbe-1"])
 def test_a_line_for_a_service_to_come_gets_none(name):
-    assert not world(f"{name} = {ONE}").apply(make_service("web-1")).engine.breaches()
+    assert not world(f"{name} = {ONE}").apply(make_service("web-1")).engine.violations()

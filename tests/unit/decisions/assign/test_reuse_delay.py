@@ -103,7 +103,7 @@ def test_notes_about_addresses_outside_the_pools_are_dropped():
 
 
 def test_beyond_the_limit_the_oldest_address_is_forgotten(monkeypatch):
-    monkeypatch.setattr(reuse_delay, "MAX_COOLING", 2)
+    monkeypatch.setattr(reuse_delay, "MAX_DELAYED", 2)
     w = World(now=5).set_pools(pool())
     w.engine.restore_freed([freed(3, at=3), freed(1, at=1), freed(2, at=2)])
     assert w.engine.reuse_delay.entries() == (freed(2, at=2), freed(3, at=3))

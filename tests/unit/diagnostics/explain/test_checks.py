@@ -158,9 +158,11 @@ def test_preflight_names_each_problem_with_a_remedy(run, code, status, objects):
 def test_preflight_warns_of_the_api_servers_address_in_a_pool(
     run, monkeypatch, server, excluded, is_found
 ):
-    read = reading.Survey.snapshot
+    read = reading.SnapshotReader.snapshot
     monkeypatch.setattr(
-        reading.Survey, "snapshot", lambda self: replace(read(self), api_server=f"https://{server}")
+        reading.SnapshotReader,
+        "snapshot",
+        lambda self: replace(read(self), api_server=f"https://{server}"),
     )
     wide = pool("wide", "10.0.0.16/31", "fd00::/126")
     wide["metadata"]["annotations"] = {"ferrolb.io/exclude": excluded}

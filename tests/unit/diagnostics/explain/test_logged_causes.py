@@ -9,7 +9,7 @@ from tests.fakes.memory_api import MemoryApi
 from tests.fakes.virtual_time import run_virtual
 from tests.unit.diagnostics.explain.saved_objects import OURS, pod, waiting
 
-from ferrolb.diagnostics.collect import Explainer, Survey
+from ferrolb.diagnostics.collect import Explainer, SnapshotReader
 from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.model import ServiceKey
 from ferrolb.platform.timeouts import timeout
@@ -74,7 +74,7 @@ def test_the_last_error_replaces_a_guess(tmp_path, objects, lines, verdict):
     (tmp_path / "all.json").write_text(json.dumps({"kind": "List", "items": objects}))
 
     async def ask():
-        survey = Survey(FileSource(tmp_path))
+        survey = SnapshotReader(FileSource(tmp_path))
         survey.client = Logs(lines)
         async with timeout(2):
             return await Explainer(survey).service(ServiceKey("default", "web"))

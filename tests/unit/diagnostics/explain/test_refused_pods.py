@@ -11,7 +11,7 @@ from tests.support.installers import ROOT, objects_in
 from tests.support.saved import ask_saved
 from tests.support.second_network import annotated
 
-from ferrolb.diagnostics.collect import Survey, open_saved, read_everything
+from ferrolb.diagnostics.collect import SnapshotReader, open_saved, read_everything
 from ferrolb.diagnostics.explain.refused_pods import refused_pods
 from ferrolb.diagnostics.snapshot import ProgramPod, Snapshot
 from ferrolb.diagnostics.snapshot.installation import Installation
@@ -124,7 +124,7 @@ def test_every_command_names_the_refusal_of_all_pods(run, words):
 @pytest.mark.anyio
 async def test_the_web_page_has_one_problem_for_each_workload(tmp_path):
     (tmp_path / "all.json").write_text(json.dumps({"kind": "List", "items": ALL_REFUSED}))
-    page = Overview(await read_everything(Survey(open_saved(tmp_path))))
+    page = Overview(await read_everything(SnapshotReader(open_saved(tmp_path))))
     assert [(one.code, "openshift" in one.do[0]) for one in page.problems] == [
         ("podRefused", True)
     ] * 2

@@ -9,7 +9,7 @@ from tests.fakes.memory_api import MemoryApi
 from tests.fakes.virtual_time import run_virtual
 from tests.support.night import FAILOVER, line
 
-from ferrolb.diagnostics.collect import ApiSource, MoveFeed, Survey, read_pod_logs
+from ferrolb.diagnostics.collect import ApiSource, MoveFeed, SnapshotReader, read_pod_logs
 from ferrolb.diagnostics.history import Subject, explain_past, find_moves, parse_moment
 from ferrolb.platform.kube import Access, ApiClient, ForbiddenError
 from ferrolb.platform.timeouts import timeout
@@ -55,7 +55,7 @@ def test_unreadable_logs_are_named_after_five_seconds_and_the_others_are_used():
     async def run():
         api = Api("dead", "forbidden", "restarted")
         async with timeout(6):
-            return find_moves(*await read_pod_logs(Survey(ApiSource(api)), api))
+            return find_moves(*await read_pod_logs(SnapshotReader(ApiSource(api)), api))
 
     moves = run_virtual(run())
     assert [(one.source, one.target, one.outage_s) for one in moves.changes] == [("n2", "n1", 0.31)]
@@ -68,7 +68,7 @@ def test_unreadable_logs_are_named_after_five_seconds_and_the_others_are_used():
 
 def test_the_gap_between_a_previous_container_and_a_rotated_log_is_shown():
     api = Api("restarted")
-    logs, _ = run_virtual(read_pod_logs(Survey(ApiSource(api)), api))
+    logs, _ = run_virtual(read_pod_logs(SnapshotReader(ApiSource(api)), api))
     moment = parse_moment("2025-01-15 04:00Z", now=logs[0].last, find_zone={}.get)
     footer = explain_past(logs, Subject(), moment).footer
     assert footer.endswith("03:14:07 UTC, but that of restarted only to 2025-01-15 05:00:00 UTC.")
@@ -106,6 +106,6 @@ async def test_what_the_kubelet_sends_without_a_line_end(end, previous, failure)
     current = line("03:14:07", **FAILOVER) + end
     async with FakeApi() as kubelet, ApiClient(Access(server=kubelet.url)) as client:
         kubelet.answer_next("list", Answer(body=current.encode()), Answer(body=previous.encode()))
-        logs, unknown = await read_pod_logs(Survey(ApiSource(Api("restarted"))), client)
+        logs, unknown = await read_pod_logs(SnapshotReader(ApiSource(Api("restarted"))), client)
     assert len(find_moves(logs, ()).changes) == 1
     assert unknown[:-1] == [f"the log of restarted cannot be read: {failure}"] * bool(failure)

@@ -74,13 +74,14 @@ def _moves(addresses: Collection[_Held]) -> set[tuple[NodeName, NodeName]]:
 
     Only addresses that the speakers never rebalance by themselves are considered.
     """
-    siblings = Counter((placing.eldest, node) for node, placing in addresses)
+    siblings = Counter((placing.first_sibling, node) for node, placing in addresses)
     return {
         (old, new)
         for old, placing in set(addresses)
         if not placing.evens_out or placing.failback_s == inf
         for new in placing.able
-        if placing.eldest is None or siblings[placing.eldest, new] < siblings[placing.eldest, old]
+        if placing.first_sibling is None
+        or siblings[placing.first_sibling, new] < siblings[placing.first_sibling, old]
     }
 
 

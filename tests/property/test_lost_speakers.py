@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 from tests.fakes.memory_api import merge
-from tests.programs.cluster import bare, in_virtual_time
+from tests.programs.cluster import REPORT_S, bare, in_virtual_time
 from tests.programs.manifests import served
 from tests.programs.objects import (
     OWN,
@@ -97,7 +97,7 @@ async def lose_speakers(seed, speakers):
         early = nodes[: random.randint(1, 2)]
         for wave in (early, nodes[len(early) :]):  # so that some addresses await their failback
             cluster.deploy(*wave)
-            await asyncio.sleep(2)
+            await asyncio.sleep(REPORT_S)
         assert all(each["layer2"] for each in observe(cluster).values())
         assert bool(routed(cluster)) == has_bgp
         if random.random() < 0.2:

@@ -50,7 +50,7 @@ async def run_metallb(cluster, key):
     async with asyncio.TaskGroup() as group:
         group.create_task(driver.run())
         await driver.listening.wait()
-        driver.join([gossip_address(BY_HASH)])
+        driver.join([gossip_address(PREFERRED)])
 
 
 def gossip_address(name):
@@ -95,9 +95,12 @@ async def test_selectors_count_until_a_member_shows_the_older_key(profile, key, 
         assert answering(cluster, IP) == [PREFERRED]
 
         began = clock.now()
-        cluster["n3"].gossip_delay_s = 0.3  # one speaker does not know its key for so long
         cluster.tasks["n3"] = asyncio.create_task(run_metallb(cluster, key))
-        await asyncio.sleep(4)
+        await asyncio.sleep(0.01)
+        cluster.unplug("n3")  # so one speaker hears of it, and does not know its key yet
+        await asyncio.sleep(1)
+        cluster.plug("n3")
+        await asyncio.sleep(3)
         assert set(announcers(cluster, since=began)[ip_address(IP)]) <= set(owners)
         assert answering(cluster, IP) == owners[-1:]
         assert len(answering(cluster, SHARED)) == sharing

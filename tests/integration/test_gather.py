@@ -8,7 +8,7 @@ from click.testing import CliRunner
 from tests.integration.users import as_user
 from tests.support.api_server import Kind
 from tests.support.cluster import advertisement, node, pool, running_cluster, service
-from tests.support.night import FAILOVER, line
+from tests.support.past import FAILOVER, line
 from tests.unit.diagnostics.explain.saved_objects import DOWN, NOON, facts
 
 from ferrolb.cli.root import root

@@ -8,7 +8,7 @@ import pytest
 import yaml
 from tests.support.checking import ask
 from tests.support.cluster import DEADLINE_S, service
-from tests.support.night import FAILOVER, line
+from tests.support.past import FAILOVER, line
 from tests.support.serving import save
 from tests.support.terminal import in_terminal
 from tests.unit.cli.planning import PEER, SHRUNK, YAML, Saved

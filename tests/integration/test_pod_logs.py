@@ -2,7 +2,7 @@
 
 from tests.support.api_server import Kind
 from tests.support.cluster import running_cluster
-from tests.support.night import FAILOVER, ask, line
+from tests.support.past import FAILOVER, ask, line
 
 POD = {
     "apiVersion": "v1",

@@ -19,7 +19,7 @@ from tests.support.api_server import Kind
 from tests.support.checking import ask
 from tests.support.cluster import DEADLINE_S, advertisement, node, pool, running_cluster, service
 from tests.support.installers import ROOT
-from tests.support.night import FAILOVER, line
+from tests.support.past import FAILOVER, line
 from tests.support.serving import running_ui
 from tests.support.terminal import in_terminal
 from tests.support.tls import key_pem, pem, signed

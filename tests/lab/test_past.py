@@ -6,7 +6,7 @@ import pytest
 from tests.support.cluster import advertisement, pool, wait_until
 from tests.support.lab_cluster import SHORT_GRACE, LabCluster
 from tests.support.lab_router import web
-from tests.support.night import ask
+from tests.support.past import ask
 from tests.support.repetitions import IS_LONG
 
 pytestmark = [

@@ -12,7 +12,7 @@ from tests.programs.objects import (
 )
 from tests.programs.places import observe
 from tests.support.cluster import advertisement, pool
-from tests.support.night import ask, ask_status
+from tests.support.past import ask, ask_status
 from tests.support.work import slow_down_passes
 
 CLUSTER_IP = {"spec": {"type": "ClusterIP"}, "status": {"loadBalancer": None, "conditions": None}}

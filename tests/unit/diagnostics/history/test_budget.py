@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from tests.fakes.virtual_time import run_virtual
 from tests.programs.night import Output
-from tests.support.night import ask
+from tests.support.past import ask
 
 from ferrolb.controller.decision_log import BYTES_PER_DAY as OF_CONTROLLER
 from ferrolb.model import ServiceKey

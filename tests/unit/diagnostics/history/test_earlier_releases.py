@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 
 import pytest
-from tests.support.night import ask
+from tests.support.past import ask
 
 RELEASED = Path(__file__).parents[3] / "vectors/released"
 

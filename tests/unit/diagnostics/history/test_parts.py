@@ -1,6 +1,6 @@
 """The past of a Service that has a node for each address, or whose only address changes."""
 
-from tests.support.night import FAILOVER, ask, line
+from tests.support.past import FAILOVER, ask, line
 
 
 def record(time, ip, node, **fields):

@@ -7,7 +7,7 @@ import pytest
 from tests.fakes.api_server import Answer, FakeApi
 from tests.fakes.memory_api import MemoryApi
 from tests.fakes.virtual_time import run_virtual
-from tests.support.night import FAILOVER, line
+from tests.support.past import FAILOVER, line
 
 from ferrolb.diagnostics.collect import ApiSource, MoveFeed, SnapshotReader, read_pod_logs
 from ferrolb.diagnostics.history import Subject, explain_past, find_moves, parse_moment

@@ -1,7 +1,7 @@
 """Whether the history calls a move a fault depends on its logged reason."""
 
 import pytest
-from tests.support.night import FAILOVER, ask, line
+from tests.support.past import FAILOVER, ask, line
 
 
 @pytest.mark.parametrize(

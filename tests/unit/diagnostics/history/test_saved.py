@@ -4,7 +4,7 @@ import gzip
 import json
 
 import pytest
-from tests.support.night import FAILOVER, ask, ask_status, line
+from tests.support.past import FAILOVER, ask, ask_status, line
 
 pytestmark = pytest.mark.rule("PAST-1")
 

@@ -4,7 +4,7 @@
 """
 
 from tests.support.cluster import advertisement, node, pool
-from tests.support.night import line
+from tests.support.past import line
 from tests.support.routing import bfd_object, bgp_ad, peer_object
 from tests.support.serving import save
 from tests.unit.diagnostics.explain.saved_objects import NOON, OURS, facts, obj, pod, waiting

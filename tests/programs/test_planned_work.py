@@ -182,7 +182,7 @@ async def test_the_commands_know_that_a_cordon_is_maintenance():
         assert "in maintenance: n1" in await site.status()
         said = await site.explain_node("n1")
         assert "n1 is in maintenance" in said
-        assert "by --cordon-is-maintenance" in said
+        assert "because of --cordon-is-maintenance" in said
         assert "n1 is cordoned" in await site.explain()
 
 

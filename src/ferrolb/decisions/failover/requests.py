@@ -11,6 +11,9 @@ if TYPE_CHECKING:
 REPEAT_S: Final = 3.0
 """A client's second ARP or NDP request within this time is a retry; hosts retry after 1 or 2 s."""
 
+WAITS_S: Final = 1.0
+"""A client waits so long for a reply before it asks again."""
+
 POLLING_S: Final = 0.2
 """ARP or NDP requests closer together than this are polling, copies or a flood, not retries.
 

@@ -230,3 +230,12 @@ def test_only_a_silence_from_before_the_start_counts_as_reported(started_at, has
         watcher.run(BEAT_S / 2, reply="echo")
     watcher.report(for_s=2)
     assert watcher.time_to_death() == pytest.approx(left_s, abs=2 * BEAT_S)
+
+
+def test_a_speaker_that_pings_late_counts_from_the_first_report_that_it_has_heard():
+    watcher = Watcher(failover_s=3)
+    for _ in range(2):
+        watcher.report(for_s=30)
+        watcher.run(1)
+    watcher.monitor.begin(NODE, now=watcher.now)
+    assert watcher.time_to_death() == pytest.approx(1, abs=2 * BEAT_S)

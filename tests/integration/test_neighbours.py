@@ -83,7 +83,14 @@ def scrape(node, program):
     return text
 
 
+def silent_services(node):
+    lines = (line for program in POD_IPS for line in scrape(node, program).splitlines())
+    gauge = (line for line in lines if line.startswith("ferrolb_services_silent"))
+    return [line for line in gauge if not line.endswith(" 0.0")]
+
+
 def alerts(node, folder):
+    """Return those that would fire if the present metrics lasted."""
     return lasting_alerts(folder, {program: scrape(node, program) for program in POD_IPS})
 
 
@@ -110,6 +117,8 @@ def test_sound_installation_serves_without_alert_or_error(node, row, tmp_path):
     advice = "".join(line for line in status["unknown"] if "ferrolb migrate additions" in line)
     for plural, kind in STATUS_KINDS.items():
         assert (kind in advice) == (plural in row.missing and not row.needs_additions)
+    # This gauge counts a route that is still on its way, and is updated a second after a change.
+    wait_until("no Service counts as silent", lambda: not silent_services(node))
     assert alerts(node, tmp_path) == set()
     assert errors(node) == []
 

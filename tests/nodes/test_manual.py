@@ -4,13 +4,14 @@ The recipe for a second network needs other cables: `tests/lab/test_replies.py` 
 """
 
 import json
+import os
+import subprocess
 import sys
 
 import pytest
 from tests.nodes.conftest import TAG, running_nodes, wait_installed
 from tests.support.cluster import wait_until
 from tests.support.examples import Reader
-from tests.support.installers import run
 from tests.support.manual import REPOSITORY, Administrator, documented, start_router
 
 from ferrolb.sandbox.lab import holding
@@ -74,6 +75,14 @@ def configuration(cluster):
     return [(one["metadata"]["annotations"], one["spec"]) for one in objects]
 
 
+def healthy_node(cluster, name):
+    """Return what `explain` says; "" for a fault, such as a session that is not reported yet."""
+    command = (sys.executable, "-m", "ferrolb", "explain", "node", name)
+    environment = os.environ | cluster.environment
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    return "" if done.returncode else done.stdout
+
+
 @pytest.mark.parametrize("way", ["Kustomize", pytest.param("Helm", marks=pytest.mark.long)])
 def test_settings_and_connections_survive_the_upgrade(way, nodes, tmp_path):
     """The README's reader begins with the manifest, and takes up Kustomize for production."""
@@ -103,8 +112,7 @@ def test_settings_and_connections_survive_the_upgrade(way, nodes, tmp_path):
     controller, speaker = (nodes.get(program, SYSTEM) for program in programs)
     assert controller["status"]["readyReplicas"] == 2
     assert speaker["spec"]["template"]["spec"]["containers"][0]["image"] == f"{REPOSITORY}:next"
-    explain = (sys.executable, "-m", "ferrolb", "explain", "node", "n1")
-    wait_until("n1 has its failover time", lambda: " 5 s," in run(*explain, **nodes.environment))
+    wait_until("n1 works, with its failover time", lambda: " 5 s," in healthy_node(nodes, "n1"))
     for address in (ON_LAYER_2, "192.168.100.40", "192.168.100.200"):
         assert nodes.curl(address)
     for address in (ROUTED, "[2001:db8:2::10]"):

@@ -110,12 +110,19 @@ class Trial:
     def _is_expected(self, status: int, answer: Any) -> bool:
         """Faults that `explain` can be sure of come before those that it cannot."""
         if codes := [one.code for one in self.remaining if one.code and not one.is_remark]:
-            return (status != 0 and answer["code"] in codes) or self._was_repaired_too(answer)
+            is_named = status != 0 and answer["code"] in codes and not self._awaits_reports(answer)
+            return is_named or self._was_repaired_too(answer)
         [fault] = self.remaining
         remarks = [one["code"] for one in answer["findings"]]
         if answer["code"] in {"probesUnanswered", "targetPortNotDeclared"}:  # advice in comments
             answer = answer | {"do": [line for line in answer["do"] if not line.startswith("#")]}
         return _has_no_finding(status, answer) and fault.code in ("", *remarks)
+
+    def _awaits_reports(self, answer: Any) -> bool:
+        """An edit of a shared object is commented out until each node has reported the fault."""
+        named = [one for one in self.remaining if one.code == answer["code"]]
+        is_pasted = all(one.repair is Repair.PASTED for one in named)
+        return is_pasted and all(line.startswith("#") for line in answer["do"])
 
     def _was_repaired_too(self, answer: Any) -> bool:
         """The commands for one fault may also take care of the next."""

@@ -12,6 +12,7 @@ from tests.programs.objects import (
     NODES,
     SELECTED,
     annotated,
+    condition,
     labelled,
     node,
     pods,
@@ -114,6 +115,17 @@ async def test_a_failback_waits_only_for_a_better_nodes_speaker(absent, pods_at,
         await cluster.stop(absent)
         assert await owners_after(cluster, pods(*pods_at)) == ["n3" if wait_s else "n2"]
         assert (await cluster.after(wait_s)).owners == ["n2"]
+
+
+@pytest.mark.parametrize(("ready", "owner"), [("True", "n3"), ("Unknown", "n2")])
+@in_virtual_time
+async def test_a_failback_waits_for_an_unmet_speaker_only_if_its_node_is_ready(ready, owner):
+    async with running(NODES, *THREE, pods("n3")) as cluster:
+        await cluster.stop("n1")
+        cluster.change(condition("n1", "Ready", ready))
+        await restart(cluster, "n2", NEW)
+        assert await owners_after(cluster, pods(*NODES)) == [owner]
+        assert (await cluster.after(60)).owners == ["n2"]
 
 
 @pytest.mark.parametrize(("blind", "pods_at", "wait_s"), [("n1", NODES, 60), ("n4", NODES[1:], 0)])

@@ -34,17 +34,20 @@ class Carried:
     def __init__(self, *, limit_s: float) -> None:
         self._limit_s = limit_s
         self._announced: frozenset[IPAddress] = frozenset()
+        self._unannounced: frozenset[IPAddress] = frozenset()
         self._former: dict[IPAddress, _Former] = {}
         self._resumed_at: float | None = None
         self._is_settled = False
 
     @property
     def addresses(self) -> frozenset[IPAddress]:
-        """The addresses that this node announces, or announced and may still have connections to.
-
-        Other nodes forward the packets of those connections to this node.
-        """
+        """The addresses that this node announces, or announced and may still have connections to."""
         return self._announced.union(self._former)
+
+    @property
+    def offered(self) -> frozenset[IPAddress]:
+        """The addresses whose packets of unknown connections other nodes forward to this one."""
+        return self.addresses | self._unannounced
 
     @property
     def former(self) -> frozenset[IPAddress]:
@@ -65,10 +68,19 @@ class Carried:
         self._former |= {ip: _Former(now, count) for ip, count in counts.items() if count}
         self._resumed_at = now
 
-    def on_announced(self, addresses: Iterable[IPAddress], *, now: float) -> None:
-        """Set the addresses that this node announces; forget those withdrawn `limit_s` ago."""
-        before, self._announced = self._announced, frozenset(addresses)
-        self._former |= {ip: _Former(now) for ip in before - self._announced}
+    def on_announced(
+        self, addresses: Iterable[IPAddress], *, owned: Iterable[IPAddress] = (), now: float
+    ) -> None:
+        """Set the addresses that this node announces; forget those withdrawn `limit_s` ago.
+
+        A node does not announce an `owned` address without endpoints. But clients have its MAC
+        address, so they connect through it when a Pod returns, even if its speaker misses that.
+        """
+        announced = frozenset(addresses)
+        unannounced = frozenset(owned) - announced
+        lost = (self._announced - announced) | (self._unannounced - unannounced)
+        self._announced, self._unannounced = announced, unannounced
+        self._former |= {ip: _Former(now) for ip in lost}
         self._former = {
             ip: former
             for ip, former in self._former.items()

@@ -41,7 +41,7 @@ class Carried:
 
     @property
     def addresses(self) -> frozenset[IPAddress]:
-        """The addresses that this node announces, or announced and may still have connections to."""
+        """The addresses that this node announces, or announced and may have connections to."""
         return self._announced.union(self._former)
 
     @property

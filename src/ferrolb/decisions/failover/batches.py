@@ -243,6 +243,8 @@ class Batches:
 
     def _dissolve(self, failure: _Failure) -> None:
         for batch in self._batches.pop(failure).values():
+            # The pings and checks so far must outlast the representative's next evaluation.
+            self._ctx.dependencies.share(batch.representative, next(reversed(batch.members)))
             for key, member in batch.members.items():
                 del self._batch_of[key]
                 self._pass_turns_on(batch, member)

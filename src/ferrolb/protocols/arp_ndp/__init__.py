@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ferrolb.protocols.arp_ndp.announcer import CLAIM_INTERVAL_S, Announcer
 from ferrolb.protocols.arp_ndp.arp import ArpPacket, decode_arp, encode_arp, gratuitous_arp
-from ferrolb.protocols.arp_ndp.budget import REFUSALS, RETRY_S, ArpBudget
+from ferrolb.protocols.arp_ndp.budget import REFUSALS, RETRY_S, WINDOW_S, ArpBudget
 from ferrolb.protocols.arp_ndp.conflicts import (
     ANSWER_S,
     ASK_S,
@@ -49,6 +49,7 @@ __all__ = [
     "ROUNDS_PER_TICK",
     "ROUND_INTERVAL_S",
     "TICK_S",
+    "WINDOW_S",
     "Announcer",
     "ArpBudget",
     "ArpPacket",

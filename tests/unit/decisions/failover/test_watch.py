@@ -79,6 +79,24 @@ def test_a_silent_node_is_doubted_then_failing_then_dead_until_it_answers():
     assert not watcher.monitor.is_missed_for("unwatched", 0)
 
 
+@pytest.mark.parametrize(
+    ("failover_s", "is_other_silent", "failing_s"),
+    [(3, True, 1.8), (3, False, 2.85), (1, True, 0.85)],
+)
+def test_probes_begin_early_only_beside_another_silent_node(failover_s, is_other_silent, failing_s):
+    other = EchoTarget("n3")
+    monitor = EchoMonitor(lambda _: failover_s, now=0)
+    monitor.begin(NODE, now=0)
+    monitor.begin(other, now=0)
+    while monitor.health(NODE) < Health.FAILING:
+        now = monitor.next_deadline()
+        monitor.echoes_to_send(now=now)
+        if not is_other_silent:
+            monitor.on_reply(other, is_echo=True, now=now)
+    # An echo is sent up to one beat later, and counts as missed after another.
+    assert failing_s <= now <= failing_s + 2 * BEAT_S
+
+
 def test_no_failover_time_is_shorter_than_30_echoes():
     assert Watcher(NODE, failover_s=0.01).time_to_death() == pytest.approx(BEAT_S + 29 * RETRY_S)
 

@@ -55,7 +55,7 @@ FRESH_S: Final = 0.1
 """If a witness answers so soon after a stranger has stopped, the stranger is not asked again."""
 
 KEPT_S: Final = 1.0
-"""A witness still counts for so long, if this node has to wait for its turn again."""
+"""A witness still counts for so long, if the takeover has to wait again."""
 
 WITNESSES: Final = 2
 """How many other nodes this node pings before it takes over a failed node's addresses.
@@ -193,10 +193,11 @@ class Takeovers:
         return Finding.NO_WITNESS
 
     def keep_witness(self, owner: NodeName, ev: Evaluation) -> None:
-        """Keep the checks while their witness counts, although it is not this node's turn.
+        """Keep the checks while their witness counts, although the takeover is not due.
 
-        A witness has `owner` pinged anew, which puts it back in line for other nodes' addresses.
-        If that ended their checks, two dead owners would hold up each other's takeover in turn.
+        A witness has `owner` pinged anew, so it is only doubted again, and back in line for other
+        nodes' addresses. If that ended the checks, their repetition would exceed the ARP rate
+        limit, and two dead owners would hold up each other's takeover in turn.
         """
         witnessed_at = self._checks[owner].witnessed_at if owner in self._checks else None
         if witnessed_at is not None and not ev.wait_until(witnessed_at + KEPT_S):

@@ -18,6 +18,12 @@ def test_the_addresses_end_where_single_decisions_put_them(seed):
     assert faults == [], f'make soak ARGS="--program takeovers --seed {seed}"'
 
 
+def test_a_failback_does_not_wait_for_a_dead_node_whose_addresses_have_moved_in_batches():
+    case = takeovers.case_at(2314182897)
+    assert (case.failure, case.meanwhile) == ("off", "pause")
+    assert takeovers.faults_of(case) == []
+
+
 def test_the_comparison_finds_a_batch_that_ignores_the_successors(monkeypatch):
     monkeypatch.setattr(batches.Batches, "_likeness_of", lambda *_: "all alike")
     assert takeovers.faults_of(takeovers.case_at(7)) != []

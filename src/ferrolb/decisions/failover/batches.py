@@ -159,6 +159,8 @@ class Batches:
     def _failure_of(self, owner: NodeName) -> _Failure | None:
         """Return how a node fails; None if its Services must be evaluated one by one."""
         ctx = self._ctx
+        if owner not in ctx.owners:  # its death may be forgotten, and would pass for a restart
+            return None
         facts = ctx.replica.facts.get(owner)
         if facts is None or not ctx.evidence.verdict(owner, now=ctx.now).needs_successor(ctx.now):
             return None

@@ -3,6 +3,7 @@
 `tests/programs/scenarios/test_moves.py` pins how soon it moves otherwise.
 """
 
+import re
 import subprocess
 import sys
 import time
@@ -31,6 +32,17 @@ with socket.create_server(("", 10250), backlog=4096):
     print(flush=True)
     sys.stdin.read()
 """
+
+KUBELET_FIREWALL = """
+table inet host {
+  chain input {
+    type filter hook input priority 0
+    tcp dport 10250 tcp flags == syn counter %s
+  }
+}
+"""
+CHECKS = 6
+"""About a second of the other speakers' connections to the kubelet's port."""
 
 FILTER = """
 table bridge antispoof {
@@ -163,6 +175,28 @@ def test_the_address_leaves_a_node_that_goes_down_after_its_speaker(cluster, end
             cluster.kubelets[owner].communicate()
             undo.callback(cluster.start_kubelet, owner)
         assert cluster.wait_moved(owner) > going_down
+
+
+def test_a_firewall_that_begins_to_reject_the_kubelets_port_is_no_shutdown(cluster):
+    owner = cluster.owner()
+
+    def nft(script):
+        done = cluster.lab.exec(owner, ["nft", script])
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def attempts():
+        return int(re.search(r"packets (\d+)", nft("list table inet host"))[1])
+
+    with cluster.absent("stop", owner) as others, ExitStack() as undo:
+        nft(KUBELET_FIREWALL % "accept")
+        undo.callback(nft, "delete table inet host")
+        wait_until("the others find the port open", lambda: attempts() >= CHECKS)
+        nft("flush table inet host")
+        nft(KUBELET_FIREWALL % "reject")
+        wait_until("they keep trying it", lambda: attempts() >= CHECKS)
+        assert cluster.standing_in(others)
+    assert cluster.claimants(cluster.began) <= {owner}
 
 
 def test_a_client_that_gets_no_answer_of_a_stand_in_ends_the_grace(cluster):

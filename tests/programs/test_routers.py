@@ -136,7 +136,7 @@ async def test_a_kubelets_port_that_has_never_accepted_keeps_the_routes():
 @pytest.mark.parametrize(("given", "kept"), [(GRACEFUL, {"n1"}), ({}, set())])
 @in_virtual_time
 async def test_a_silent_kubelet_changes_nothing(given, kept, monkeypatch):
-    async def stay_silent(*_):
+    async def stay_silent(*_, **__):
         await asyncio.sleep(0.3)
 
     async with running(ONE_SPEAKER, BGP, given) as cluster:

@@ -29,7 +29,7 @@ EFFECTS = {
 }
 """The steps that are one fault of a `Node`. Their word is its name, or `all`."""
 
-FILTERS = ("drop", "reject", "limit", "delay")
+FILTERS = ("drop", "reject", "reset", "limit", "delay")
 """The steps that add a firewall's `Rule`. Their words are its protocol, source and target."""
 
 SHUTDOWN_S = 2.0

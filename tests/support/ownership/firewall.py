@@ -21,7 +21,7 @@ BURST = 5
 @dataclass(eq=False)
 class Rule:
     action: str
-    """drop, reject, limit, or for datagrams delay."""
+    """drop, reject by ICMP, limit, for the kubelet's port reset, or for datagrams delay."""
     protocol: str
     source: str
     target: str
@@ -38,7 +38,7 @@ class Firewall:
         self._empty_at = {}
 
     def action(self, source, target, protocol, *, now):
-        """Return what happens to a packet: accept, drop, reject or delay."""
+        """Return what happens to a packet: accept, drop, reject, reset or delay."""
         verdict = "accept"
         for rule in self.rules:
             if not rule.matches(source, target, protocol):

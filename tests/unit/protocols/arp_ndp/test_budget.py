@@ -6,6 +6,7 @@ from itertools import cycle
 import pytest
 from tests.support.frames import interface_of, question_of_client
 
+from ferrolb.decisions.failover.prober import TRIES, TRY_S
 from ferrolb.model import InterfaceRule, ServiceKey
 from ferrolb.protocols.arp_ndp import Announcer, ArpBudget, Interface, Reply
 
@@ -28,6 +29,15 @@ def test_a_flood_of_probes_from_others_leaves_room_for_a_takeover():
     budget = ArpBudget()
     assert all(budget.take_answer("eth0", to=bytes([host]), now=0.0) for host in range(99))
     assert taken(budget, is_probe=True) == 5
+
+
+def test_beyond_the_limit_a_probe_after_a_second_gets_its_reply_at_the_third_try():
+    budget = ArpBudget()
+    assert budget.take_answer("eth0", to=b"early", now=0.0)
+    assert taken(budget, is_probe=False, now=0.5) + taken(budget, is_probe=True, now=0.5) == 10
+    assert budget.take_answer("eth0", to=b"late", now=0.6)
+    tries = [budget.take_answer("eth0", to=b"early", now=1.0 + TRY_S * n) for n in range(TRIES)]
+    assert tries == [False, False, True]
 
 
 def test_retries_of_a_probe_leave_room_for_the_first_of_other_hosts():

@@ -53,6 +53,8 @@ class Clients:
                 self._next_at += REPEAT_S - ASK_EVERY_S
             elif now > self._confirmed_at + CACHE_S or self.cached is None:
                 self.cached = min(self.answers)
+        elif not self.answers:  # a client takes a reply for as long as it waits
+            self.answers = self._segment.replies.pop(self.ip, set())
         if self.cached in serving:
             self._confirmed_at = now
         if now >= self._next_at:

@@ -58,6 +58,8 @@ FAILED = FailedInterface(
 NO_NDP = replace(FAILED, networks=(ip_network("::/0"),), lacks_ndp=True)
 TICK_S = 0.1
 WATCH_TIMEOUT_S = 60.0
+LAUNCH_S = 1.0
+"""From the kill of an overdue speaker to its successor. Loading the code alone takes that long."""
 
 
 @dataclass(frozen=True)
@@ -346,9 +348,10 @@ class World(Fabric):
         process = node.process
         if effect in {"no_endpoint", "terminating", "maintenance", "cordoned"}:
             self.on_api_changed()
+        elif effect in {"down", "stopped"} and process:
+            self.end_speaker(node)
+            self.after(LAUNCH_S, self.start_speaker, node)
         elif effect in {"down", "stopped"}:
-            if process:
-                self.end_speaker(node)
             self.start_speaker(node, proxy_s=2.0 if effect == "down" else 0.0)
         elif effect == "paused" and process and not node.paused:
             process.resume()

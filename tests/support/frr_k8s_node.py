@@ -24,7 +24,9 @@ chown -R frr:frr /etc/frr /run/frr
 /usr/lib/frr/zebra -d -P 0
 /usr/lib/frr/bgpd -d -P 0 -p 0
 export SHARED_VOLUME=/run/frr/reloader
-unshare --mount sh -ec 'mount -t tmpfs tmpfs /tmp; exec "$0"' "$1/frr-reloader.sh" &
+# under nohup, the reloader could not trap the signal by which it gets its orders
+env --default-signal=HUP \\
+  unshare --mount sh -ec 'mount -t tmpfs tmpfs /tmp; exec "$0"' "$1/frr-reloader.sh" &
 until [ -s $SHARED_VOLUME/reloader.pid ]; do sleep 0.1; done
 export FRR_CONFIG_FILE=$SHARED_VOLUME/frr.conf FRR_RELOADER_PID_FILE=$SHARED_VOLUME/reloader.pid
 export KUBECONFIG=$2 FRR_K8S_BGP_DEBOUNCE_TIMEOUT=100

@@ -24,7 +24,7 @@ from bench.versions import MixedVersionsError
 _TEMPLATES: Final = Path(__file__).parent
 _HEAD: Final = "<!-- `make docs` writes this page from bench/{template} and the samples. -->\n\n"
 _LATER: Final = (
-    "\nThe case `{case}` was measured later: FerroLB {ferrolb.name} and MetalLB {metallb}, with "
+    "\nMeasured later: {cases}, with FerroLB {ferrolb.name}, MetalLB {metallb}, "
     "{python} and {kubernetes}, on {machine[cores]} cores of {machine[cpu]} and {machine[kernel]}. "
     "Other programs kept {others_cores:.2f} cores busy."
 )
@@ -96,12 +96,15 @@ def _fill(template: str, fields: dict[str, object]) -> str:
 
 
 def _later_cases(run: saved.Run) -> Iterator[str]:
-    """Yield a line for each case that was measured apart from the others."""
-    for case in SECTIONS:
-        own = run.circumstances_of(case)
-        if own != run.circumstances:
-            steps = [done for step, done in run.done.items() if step.case == case]
-            yield _LATER.format(case=case, **asdict(own), **_effort(steps))
+    """Yield a line for each group of cases that was measured apart from the others."""
+    later = [case for case in SECTIONS if run.circumstances_of(case) != run.circumstances]
+    while later:
+        own = run.circumstances_of(later[0])
+        cases = [case for case in later if run.circumstances_of(case) == own]
+        later = [case for case in later if case not in cases]
+        steps = [done for step, done in run.done.items() if step.case in cases]
+        names = ", ".join(f"`{case}`" for case in cases)
+        yield _LATER.format(cases=names, **asdict(own), **_effort(steps))
 
 
 def _effort(steps: Sequence[saved.Done]) -> dict[str, float]:

@@ -127,7 +127,7 @@ def test_a_published_case_replaces_only_its_rows_and_names_its_version(bench, mo
     assert "#speakers-with-many-services) (9.9.9) | 11 ms (1 to 21) | 4 ms |" in page
     assert page.count("9.9.9") == 2
     assert "#failover) | 1 ms | 4 ms |" in page
-    assert "`arrival` was measured later: FerroLB 9.9.9" in bench.measurements.read_text()
+    assert "Measured later: `arrival`, with FerroLB 9.9.9" in bench.measurements.read_text()
 
 
 def test_a_case_that_lacks_a_step_or_is_quick_is_not_published(bench):

@@ -6,4 +6,4 @@ from ferrolb._compat import install_import_hooks
 
 install_import_hooks()
 
-__version__ = "0.11.0"
+__version__ = "0.12.0"

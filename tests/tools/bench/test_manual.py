@@ -96,8 +96,10 @@ def other_column(line):
 
 
 def other_run(line):
-    if "ferrolb" in line:
-        line["ferrolb"][1] = "other"
+    """A case that was published on its own has its version in its own line."""
+    for circumstances in (line, line.get("circumstances") or {}):
+        if "ferrolb" in circumstances:
+            circumstances["ferrolb"][1] = "other"
 
 
 @pytest.mark.parametrize(

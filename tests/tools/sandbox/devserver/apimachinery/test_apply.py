@@ -225,7 +225,7 @@ def test_list_entry_no_longer_applied_is_removed_and_others_stay():
     assert spec(made)["ports"] == [{"port": 443}, {"port": 22}]
 
 
-def test_field_of_another_in_a_removed_entry_keeps_the_entry():
+def test_removed_entry_stays_only_if_another_manager_owns_the_entry_itself():
     live = applied_by("a", None, service(ports=[{"port": 80, "name": "http"}]))
     live = updated_by("b", live, changed(live, ports=[{"port": 80, "name": "http", "nodePort": 3}]))
     made = applied_by("a", live, service())

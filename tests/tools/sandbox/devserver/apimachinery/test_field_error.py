@@ -20,11 +20,23 @@ from ferrolb.sandbox.devserver.apimachinery import (
             'a: Unsupported value: "x": supported values: "y", "5"',
             "FieldValueNotSupported",
         ),
-        (FieldError.unsupported("a", "x", []), 'a: Unsupported value: "x"', None),
+        (
+            FieldError.unsupported("a", "x", []),
+            'a: Unsupported value: "x"',
+            "FieldValueNotSupported",
+        ),
         (FieldError.forbidden("a", "no"), "a: Forbidden: no", "FieldValueForbidden"),
         (FieldError.duplicate("a", "x"), 'a: Duplicate value: "x"', "FieldValueDuplicate"),
-        (FieldError.too_long("a", 5), "a: Too long: may not be more than 5 bytes", None),
-        (FieldError.too_many("a", 7, 5), "a: Too many: 7: must have at most 5 items", None),
+        (
+            FieldError.too_long("a", 5),
+            "a: Too long: may not be more than 5 bytes",
+            "FieldValueTooLong",
+        ),
+        (
+            FieldError.too_many("a", 7, 5),
+            "a: Too many: 7: must have at most 5 items",
+            "FieldValueTooMany",
+        ),
         (FieldError("a", FieldErrorKind.NOT_FOUND, "x"), 'a: Not found: "x"', "FieldValueNotFound"),
         (
             FieldError("a", FieldErrorKind.INTERNAL, None, "b"),
@@ -35,12 +47,7 @@ from ferrolb.sandbox.devserver.apimachinery import (
 )
 def test_error_is_worded_as_the_api_words_it(error, text, reason):
     assert str(error) == text
-    if reason is not None:
-        assert error.cause == {
-            "field": "a",
-            "message": text.removeprefix("a: "),
-            "reason": reason,
-        }
+    assert error.cause == {"field": "a", "message": text.removeprefix("a: "), "reason": reason}
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,6 @@ SERVICE: JsonObject = {
 }
 EVENT: JsonObject = {
     "metadata": {"name": "web.1", "namespace": "shop"},
-    "involvedObject": {"kind": "Service", "name": "web", "uid": "u-1"},
     "reason": "IPAllocated",
     "type": "Normal",
     "source": {"component": "metallb-controller"},
@@ -37,7 +36,7 @@ def test_service_fields(text, is_match):
 @pytest.mark.parametrize("field", ["involvedObject", "regarding"])
 def test_events_are_selected_by_either_spelling(group, field):
     prefix = "regarding" if group else "involvedObject"
-    event = {**EVENT, field: EVENT["involvedObject"]}
+    event = {**EVENT, field: {"kind": "Service", "name": "web", "uid": "u-1"}}
     selector = parse_field_selector(
         f"{prefix}.name=web,{prefix}.uid=u-1,reason=IPAllocated,source=metallb-controller",
         field_labels(group, "Event"),

@@ -23,6 +23,6 @@ def test_match(pattern: str, text: str, is_found: bool) -> None:
     assert is_match(pattern, text) is is_found
 
 
-def test_a_reason_without_words_of_ours() -> None:
+def test_invalid_escape_is_named_in_the_error() -> None:
     assert pattern_error(r"\8") == r"error parsing regexp: invalid escape sequence: `\8`"
     assert pattern_error(r"\d") is None

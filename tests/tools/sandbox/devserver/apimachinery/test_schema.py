@@ -162,7 +162,7 @@ def test_defaulted_objects_do_not_share_the_default():
     first = apply_defaults({}, view)["a"]
     assert first == {"b": []}
     assert isinstance(first, dict)
-    first["b"] = 5
+    first["b"].append(5)
     assert apply_defaults({}, view) == {"a": {"b": []}}
 
 

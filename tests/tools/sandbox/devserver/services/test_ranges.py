@@ -58,7 +58,7 @@ def test_picking_takes_nothing():
     assert addresses.problem(picked) is None
 
 
-def test_freed_address_is_not_the_next_one():
+def test_address_that_was_picked_but_not_taken_is_not_picked_next():
     addresses = AddressRange(ip_network("10.96.0.0/16"))
     first = addresses.pick()
     assert first is not None
@@ -78,8 +78,10 @@ def test_choice_is_the_callers():
 
 def test_address_of_another_family_is_none_of_ours():
     addresses = AddressRange(ip_network("10.0.0.0/24"))
-    addresses.add(ip_address("fd00::1"))
-    addresses.discard(ip_address("fd00::1"))
+    same_number = ip_address("::10.0.0.1")
+    addresses.add(same_number)
+    assert addresses.problem(ip_address("10.0.0.1")) is None
+    addresses.discard(same_number)
     assert addresses.problem(ip_address("10.0.0.1")) is None
 
 

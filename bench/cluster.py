@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterat
 from contextlib import AbstractContextManager, asynccontextmanager, contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 from bench.answers import ServiceList, decode_list
 from bench.counts import count_writes
@@ -46,7 +46,6 @@ START_DEADLINE_S: Final = 60.0
 STOP_DEADLINE_S: Final = 20.0
 """For it to end with all that it has started; a real one is given time by its own program."""
 
-T = TypeVar("T")
 
 _CONNECTIONS: Final = 16
 _POLL_S: Final = 0.02
@@ -185,7 +184,7 @@ async def wait_for(
     return time.monotonic() - program.started
 
 
-async def at_once(numbers: Iterable[T], work: Callable[[T], Awaitable[None]]) -> None:
+async def at_once[T](numbers: Iterable[T], work: Callable[[T], Awaitable[None]]) -> None:
     """Do the work for each, some at a time."""
     waiting = iter(numbers)
 

@@ -78,7 +78,7 @@ async def measure_restarts(trial: Trial) -> None:
 
 
 @asynccontextmanager
-async def _cluster(trial: Trial, nodes: int) -> AsyncIterator["_Cluster"]:
+async def _cluster(trial: Trial, nodes: int) -> AsyncIterator[_Cluster]:
     theirs = metallb_speaker()
     ours = shlex.join([sys.executable, "-m", "ferrolb", "speaker"])
     other = shlex.quote(str(theirs)) if theirs else ours

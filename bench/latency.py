@@ -13,7 +13,6 @@ from bench.objects import NAMESPACE
 from bench.programs import BenchError, Program
 from bench.trial import Trial
 from ferrolb.platform.kube import SERVICES, WatchOptions
-from ferrolb.platform.timeouts import timeout
 
 PAUSE_S: Final = 0.03
 """Between two Services, so that each meets an idle controller."""
@@ -71,7 +70,7 @@ async def _create_one(cluster: Cluster, addresses: AddressWatch) -> float:
     sent = asyncio.get_running_loop().time()
     await cluster.create_service()
     try:
-        async with timeout(_DEADLINE_S):
+        async with asyncio.timeout(_DEADLINE_S):
             seen_at = await seen
     except TimeoutError as error:
         raise BenchError(f"{name} got no address within {_DEADLINE_S:.0f} s") from error

@@ -76,7 +76,7 @@ class Run:
         own = (done.circumstances for step, done in self.done.items() if step.case == case)
         return next(own, None) or self.circumstances
 
-    def with_cases_of(self, later: "Run", steps: Collection[Step]) -> "Run":
+    def with_cases_of(self, later: Run, steps: Collection[Step]) -> Run:
         """Return this run with these steps of another, in place of all steps of their cases."""
         cases = {step.case for step in steps}
         own = None if later.circumstances == self.circumstances else later.circumstances

@@ -74,7 +74,7 @@ def measure_arrival(trial: Trial) -> None:
 
 
 @contextmanager
-def _speakers(trial: Trial) -> Iterator["_Speakers"]:
+def _speakers(trial: Trial) -> Iterator[_Speakers]:
     options = LabOptions(
         name="bench",
         root=trial.folder,

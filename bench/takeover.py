@@ -11,7 +11,6 @@ from bench.objects import NAMESPACE
 from bench.programs import BenchError, Program
 from bench.trial import Trial
 from ferrolb.platform.kube import SERVICES
-from ferrolb.platform.timeouts import timeout
 
 _DEADLINE_S: Final = 120.0
 _POLL_S: Final = 0.01
@@ -39,7 +38,7 @@ async def measure(trial: Trial) -> None:
 async def _assign_one(cluster: Cluster, standby: Program) -> None:
     path = SERVICES.path(NAMESPACE, cluster.next_name())
     try:
-        async with timeout(_DEADLINE_S):
+        async with asyncio.timeout(_DEADLINE_S):
             while not standby.has_printed("became leader"):
                 standby.check()
                 await asyncio.sleep(_POLL_S)

@@ -18,7 +18,7 @@ class Version(NamedTuple):
     """Tells apart the builds that have one name."""
 
     @classmethod
-    def released(cls, name: str) -> "Version":
+    def released(cls, name: str) -> Version:
         """Return a version of MetalLB, of which only releases are measured."""
         return cls(name, name)
 

@@ -6,7 +6,7 @@ the fields of their definitions. The values of MetalLB's earlier charts come fro
 """
 
 from collections.abc import Iterable
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from deploy_components import documents
 
@@ -14,7 +14,7 @@ from ferrolb.cli.tls_options import CURVES, SUITE_PATTERN
 from ferrolb.model.crds import crd_text
 from ferrolb.platform.telemetry import LOG_LEVELS
 
-Schema: TypeAlias = dict[str, Any]
+type Schema = dict[str, Any]
 
 LISTED_KINDS: Final = {
     "pools": "ipaddresspools.metallb.io",

@@ -1,13 +1,28 @@
 #!/usr/bin/env bash
-# Prints the Python for the project's environment: $PYTHON, or the system's, or the one on the PATH.
-# Builds without a distribution's optimisations, such as pyenv's, need a third more CPU time.
+# Prints a Python of the version in .python-version: $PYTHON, or the first that this machine has.
+# With `is PYTHON`, it only tests whether that interpreter has this version.
 set -euo pipefail
-is_suitable='import ensurepip, sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))'
+version=$(<"$(dirname "$0")/../.python-version")
 
-if [ -n "${PYTHON:-}" ]; then
-  echo "$PYTHON"
-elif /usr/bin/python3 -c "$is_suitable" 2>/dev/null; then
-  echo /usr/bin/python3
-else
-  echo python3
+has_version() { "$1" -c "import sys; sys.exit('%d.%d' % sys.version_info[:2] != '$version')" 2>/dev/null; }
+
+if [ "${1:-}" = is ]; then
+  has_version "$2"
+  exit
 fi
+
+# pyenv's come last: by default it builds without optimisations, which costs a third more CPU time.
+candidates=(
+  "/usr/bin/python$version" "/usr/local/bin/python$version" "python$version" python3
+  "${XDG_DATA_HOME:-${HOME:-}/.local/share}"/uv/python/cpython-"$version"*/bin/python3
+  "${PYENV_ROOT:-${HOME:-}/.pyenv}"/versions/"$version"*/bin/python3
+)
+[ -z "${PYTHON:-}" ] || candidates=("$PYTHON")
+
+for python in "${candidates[@]}"; do
+  if has_version "$python"; then
+    exec "$python" -c 'import sys; print(sys.executable)'
+  fi
+done
+echo "error: found no Python $version${PYTHON:+ at $PYTHON}: run \`uv python install $version\` or \`pyenv install $version\`, or name one with PYTHON=PATH" >&2
+exit 1

@@ -18,10 +18,10 @@ import re
 import subprocess
 import sys
 from pathlib import Path
-from typing import Final, TypeAlias, Union
+from typing import Final
 
-Json: TypeAlias = Union["dict[str, Json]", "list[Json]", str, int, float, bool, None]
-Schemas: TypeAlias = dict[str, Json]
+type Json = dict[str, Json] | list[Json] | str | int | float | bool | None
+type Schemas = dict[str, Json]
 
 MODULE: Final = "k8s.io/kubernetes@v1.34.3"
 OPENAPI: Final = Path("api/openapi-spec/v3")
@@ -288,7 +288,7 @@ class _Package:
         self.aliases = dict(re.findall(r"^type (\w+) (?!struct)(\S+)$", text, re.M))
 
     def fields(
-        self, path: str, name: str, packages: "dict[str, _Package]"
+        self, path: str, name: str, packages: dict[str, _Package]
     ) -> dict[str, tuple[str, str, bool]]:
         """Return number -> JSON name (empty: inline), type, and whether a zero value counts."""
         found: dict[str, tuple[str, str, bool]] = {}
@@ -300,7 +300,7 @@ class _Package:
         return found
 
 
-def _kind(path: str, go_type: str, packages: "dict[str, _Package]") -> str:
+def _kind(path: str, go_type: str, packages: dict[str, _Package]) -> str:
     """Return a type's code: a scalar's name, `@message`, after `[]` or `map:` where repeated."""
     if go_type in GO_SCALARS:
         return GO_SCALARS[go_type]

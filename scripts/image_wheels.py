@@ -5,11 +5,11 @@ import re
 from collections.abc import Iterator
 from importlib.metadata import Distribution, PathDistribution
 from pathlib import Path
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from image_tools import ImageError
 
-Component: TypeAlias = dict[str, Any]
+type Component = dict[str, Any]
 """An entry of a CycloneDX document."""
 
 

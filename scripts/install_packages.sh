@@ -66,7 +66,8 @@ name_them() {
 
 for group in "$@"; do
   if [ "$group" = python ]; then
-    "$(scripts/find_python.sh)" -c 'import ensurepip, venv' 2>/dev/null || lacks python python3-venv python3-venv
+    "$(scripts/find_python.sh)" -c 'import ensurepip, venv' 2>/dev/null ||
+      lacks python ensurepip "python$(<.python-version)-venv"
   elif ! grep -q "^$group " scripts/packages.txt; then
     say "error: scripts/packages.txt has no group '$group'"
     exit 2

@@ -12,21 +12,13 @@ say() { printf '%s\n' "$*" >&2; }
 # tomorrow break this: pip may try the newest version for a dependency with extras, whatever is pinned.
 pip_install() { "$venv/bin/pip" install --quiet --disable-pip-version-check --no-deps "$@"; }
 
-make_venv() {
-  local python
-  python=$(scripts/find_python.sh)
-  if ! "$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
-    say "error: $("$python" --version) is too old: FerroLB needs Python 3.11 or newer"
-    say "  install one, and name it after make's target: PYTHON=python3.12"
-    exit 1
-  fi
-  "$python" -m venv "$venv"
-}
+has_venv() { [ -x "$venv/bin/pip" ] && scripts/find_python.sh is "$venv/bin/python"; }
 
-if [ -x "$venv/bin/pip" ]; then
+if has_venv; then
   scripts/install_packages.sh "$@"
 else
-  scripts/install_packages.sh python "$@"
+  python=$(scripts/find_python.sh)
+  PYTHON=$python scripts/install_packages.sh python "$@"
 fi
 
 if [[ " $* " == *" browser "* ]]; then
@@ -35,7 +27,7 @@ fi
 [ $# = 0 ] || exit 0
 
 say "installing requirements/dev.txt into $venv (about a minute)"
-[ -x "$venv/bin/pip" ] || make_venv
+has_venv || "$python" -m venv --clear "$venv"
 pip_install --require-hashes -r requirements/dev.txt
 pip_install --no-build-isolation -e .
 "$venv/bin/pip" check --disable-pip-version-check >&2

@@ -19,7 +19,6 @@ import msgspec
 from bench.planned.columns import COLUMNS
 from bench.planned.notes import Kind, Note, clock, now
 from bench.planned.targets import PORT, targets_of
-from ferrolb.platform.timeouts import timeout
 
 _PATIENCE_S: Final = 2.5
 """The longest silence during a request. Allows for a repeated SYN."""
@@ -78,7 +77,7 @@ class Client:
         return False
 
     async def _begin(self, channel: socket.socket, path: bytes = b"/") -> None:
-        async with timeout(_PATIENCE_S):
+        async with asyncio.timeout(_PATIENCE_S):
             await asyncio.get_running_loop().sock_connect(channel, self._address)
         if not await _ask(channel, path):
             raise EOFError
@@ -107,7 +106,7 @@ async def _ask(channel: socket.socket, path: bytes) -> bool:
     await loop.sock_sendall(channel, b"GET %s HTTP/1.1\r\nHost: bench\r\n\r\n" % path)
     tail = b""
     while tail != _END:
-        async with timeout(_PATIENCE_S):
+        async with asyncio.timeout(_PATIENCE_S):
             part = await loop.sock_recv(channel, 65536)
         if not part:
             if tail:

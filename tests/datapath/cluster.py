@@ -79,7 +79,7 @@ class Node:
         by_name = {one.name: one for one in self.known}
         self.interfaces = (describe(by_name["br-ex"]), describe(by_name["eth1"]))
 
-    def write(self, others: list["Node"]) -> None:
+    def write(self, others: list[Node]) -> None:
         ips = [ip_address(one) for one in ADDRESSES]
         offers = {
             one.name: Offer(buckets=buckets_of(ips), interfaces=one.interfaces) for one in others

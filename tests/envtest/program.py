@@ -29,7 +29,7 @@ _SLOW_START: Final = "still waiting for the API server"
 class Program:
     """A program, running or ended, all of whose files and processes can be found by its folder."""
 
-    popen: "subprocess.Popen[bytes]"
+    popen: subprocess.Popen[bytes]
     folder: Path
 
     @property

@@ -42,7 +42,7 @@ class Controller:
     def count(self, message: str) -> int:
         return self.process.text().count(f'"msg":"{message}"')
 
-    def wait(self, message: str, count: int = 1) -> "Controller":
+    def wait(self, message: str, count: int = 1) -> Controller:
         wait_until(f"{self.process.log} has {message!r}", lambda: self.count(message) >= count)
         return self
 

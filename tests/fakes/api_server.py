@@ -15,8 +15,6 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
-from ferrolb.platform.timeouts import timeout
-
 Json = dict[str, Any]
 
 
@@ -79,7 +77,7 @@ class FakeApi:
         self._tasks: set[asyncio.Task[None]] = set()
         self.port = 0
 
-    async def __aenter__(self) -> "FakeApi":
+    async def __aenter__(self) -> FakeApi:
         await self.start()
         return self
 
@@ -170,7 +168,7 @@ class FakeApi:
 
     async def until(self, is_reached: Callable[[], object], timeout_s: float = 5.0) -> None:
         """Wait until a condition holds; it is looked at on each request and each ring of `bell`."""
-        async with timeout(timeout_s):
+        async with asyncio.timeout(timeout_s):
             while not is_reached():
                 self.bell.clear()
                 await self.bell.wait()
@@ -187,7 +185,7 @@ class FakeApi:
                 request.certificate = writer.get_extra_info("peercert")
                 await self._answer(request, writer)
                 await writer.drain()
-        except (ConnectionError, asyncio.IncompleteReadError, asyncio.CancelledError):
+        except ConnectionError, asyncio.IncompleteReadError, asyncio.CancelledError:
             pass
         finally:
             self.open.discard(writer)

@@ -9,7 +9,6 @@ from ipaddress import IPv6Address
 
 from tests.support.bgp_table import message
 
-from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.bgp import MessageType, PathAttributes, SessionTerms
 from ferrolb.protocols.bgp.framing import Framer
 from ferrolb.protocols.bgp.update import decode_update
@@ -95,6 +94,6 @@ async def router(*, is_reading: bool = True, hello: bytes = HELLO) -> AsyncItera
 
 async def until(condition: Callable[[], object]) -> None:
     """Wait for something that other tasks bring about."""
-    async with timeout(DEADLINE_S):
+    async with asyncio.timeout(DEADLINE_S):
         while not condition():  # noqa: ASYNC110
             await asyncio.sleep(0.01)

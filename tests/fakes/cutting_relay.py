@@ -20,7 +20,6 @@ from returning_api import HurriedLoop, run_program
 
 from ferrolb.platform.pki import make_authority, make_server_pair, server_context, write_kubeconfig
 from ferrolb.platform.telemetry import configure_logging
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.devserver import DevServerOptions, Endpoint, serve
 
 
@@ -34,7 +33,7 @@ class CuttingRelay:
     async def connect(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self._target)
         with suppress(TimeoutError):
-            async with timeout(self._silence_s) as limit:
+            async with asyncio.timeout(self._silence_s) as limit:
                 await asyncio.gather(
                     self._copy(reader, far_writer, limit), self._copy(far_reader, writer, limit)
                 )

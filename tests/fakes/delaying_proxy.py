@@ -6,9 +6,9 @@ import socket
 import ssl
 import threading
 from contextlib import suppress
+from typing import override
 
 from tests.roles.recording import RequestRecorder, Upstream, _decrypted
-from typing_extensions import override
 
 
 class DelayingProxy(RequestRecorder):

@@ -51,7 +51,7 @@ class Http2Front:
             limits=httpx2.Limits(max_connections=None),
         )
 
-    async def __aenter__(self) -> "Http2Front":
+    async def __aenter__(self) -> Http2Front:
         self._server = await asyncio.start_server(self._serve, "127.0.0.1", 0, ssl=self._tls)
         self.port = self._server.sockets[0].getsockname()[1]
         return self
@@ -80,7 +80,7 @@ class Http2Front:
                 await connection.run()
             else:
                 await self._pass_on(reader, writer)
-        except (OSError, asyncio.CancelledError):
+        except OSError, asyncio.CancelledError:
             pass
         finally:
             self._tasks.discard(task)
@@ -226,5 +226,4 @@ async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> N
     while data := await reader.read(65_536):
         writer.write(data)
         await writer.drain()
-    if not writer.is_closing():  # after a second close of TLS, `abort` fails in Python 3.11.2
-        writer.close()
+    writer.close()

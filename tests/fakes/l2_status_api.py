@@ -8,10 +8,9 @@ import asyncio
 import json
 from collections import Counter
 from collections.abc import Callable
-from typing import Any
+from typing import Any, override
 
 from tests.fakes.object_api import merge
-from typing_extensions import override
 
 from ferrolb.platform.kube import (
     ApiClient,

@@ -19,7 +19,7 @@ GATEWAY_MAC = bytes.fromhex("02ee00000001")
 ARP = b"\x08\x06"
 REQUEST, REPLY = 1, 2
 
-HOST: ContextVar["Host"] = ContextVar("host")
+HOST: ContextVar[Host] = ContextVar("host")
 """Where the calling program runs."""
 
 

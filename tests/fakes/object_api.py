@@ -15,7 +15,6 @@ from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 from ferrolb.platform.kube import Access, ApiClient
-from ferrolb.platform.timeouts import timeout
 
 STATUS_SUFFIX = "/status"
 APPLY = "application/apply-patch+yaml"
@@ -77,7 +76,7 @@ class ObjectApi:
 
     async def wait_for(self, number: int) -> None:
         """Wait until so many requests have arrived."""
-        async with timeout(5), self.arrived:
+        async with asyncio.timeout(5), self.arrived:
             await self.arrived.wait_for(lambda: len(self.seen) >= number)
 
     def answer(self, seen: Seen) -> tuple[int, Any]:

@@ -8,8 +8,6 @@ import asyncio
 import ssl
 from contextlib import suppress
 
-from tests.support.tls import abort
-
 
 class FakeProxy:
     """Use `async with FakeProxy(port) as proxy`; `port` is that of the server behind it."""
@@ -23,7 +21,7 @@ class FakeProxy:
         self._tasks: set[asyncio.Task[None]] = set()
         self.port = 0
 
-    async def __aenter__(self) -> "FakeProxy":
+    async def __aenter__(self) -> FakeProxy:
         self._server = await asyncio.start_server(self._serve, "127.0.0.1", 0, ssl=self._tls)
         self.port = self._server.sockets[0].getsockname()[1]
         return self
@@ -50,12 +48,12 @@ class FakeProxy:
             async with asyncio.TaskGroup() as group:
                 group.create_task(_copy(reader, onward))
                 group.create_task(_copy(there, writer))
-        except* (ConnectionError, asyncio.IncompleteReadError, asyncio.CancelledError):
+        except* ConnectionError, asyncio.IncompleteReadError, asyncio.CancelledError:
             pass
         finally:
             self._tasks.discard(task)
             for end in (writer, onward):
-                abort(end)
+                end.transport.abort()
 
     async def _speak_http(
         self,

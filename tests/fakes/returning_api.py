@@ -13,16 +13,14 @@ import sys
 from collections.abc import Coroutine
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, override
 
 import httpx2
-from typing_extensions import override
 
 from ferrolb.controller import ControllerOptions, run_controller
 from ferrolb.model import NodeName
 from ferrolb.platform.net import AnsweringLoop
 from ferrolb.platform.telemetry import configure_logging
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.devserver import DevServerOptions, Endpoint, serve
 from ferrolb.sandbox.lab.ports import reserve_port
 from ferrolb.speaker import SpeakerOptions, run_speaker
@@ -144,7 +142,7 @@ async def main(name: str, folder: Path, group: str, resource: str) -> float:
 
         async def wait_for_more(rule: str, than: int) -> None:
             """Wait until more requests have met the rule."""
-            async with timeout(600):
+            async with asyncio.timeout(600):
                 while True:
                     if (await http.get(rule)).json()["acted"] > than:
                         return

@@ -122,7 +122,7 @@ class Segment:
         responder.until("interfaces", lambda event: "eth0" in event["ndp"])
         return responder
 
-    def expect(self, piece: str, seconds: float = 5, interface: str = "eth0") -> "Expectation":
+    def expect(self, piece: str, seconds: float = 5, interface: str = "eth0") -> Expectation:
         """Wait at the client for a frame with these bytes (hexadecimal), from now on."""
         return Expectation(
             self.world.start(

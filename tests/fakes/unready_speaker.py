@@ -22,7 +22,6 @@ from ferrolb.model import NodeName
 from ferrolb.platform.kube import CONFIGURATION_STATES, NotFoundError, connect, parse_object
 from ferrolb.platform.net import AnsweringLoop
 from ferrolb.platform.telemetry import configure_logging
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.devserver import DevServerOptions, Endpoint, serve
 from ferrolb.speaker import SpeakerOptions, run_speaker
 
@@ -60,7 +59,7 @@ class Probe:
         return int(head.split()[1]), (await self._reader.readexactly(length)).decode()
 
     async def until(self, status: int) -> tuple[int, str]:
-        async with timeout(60):
+        async with asyncio.timeout(60):
             while True:
                 answer = await self.ask()
                 if answer[0] == status:
@@ -69,7 +68,7 @@ class Probe:
 
 
 async def connect_probe(port: int) -> Probe:
-    async with timeout(60):
+    async with asyncio.timeout(60):
         while True:
             with suppress(ConnectionRefusedError):
                 return Probe(*await asyncio.open_connection("127.0.0.1", port))
@@ -78,7 +77,7 @@ async def connect_probe(port: int) -> Probe:
 
 async def configuration_state(kubeconfig: Path) -> Any:
     """Return the speaker's object once it has a status."""
-    async with connect(kubeconfig) as client, timeout(60):
+    async with connect(kubeconfig) as client, asyncio.timeout(60):
         while True:
             with suppress(NotFoundError):
                 found = parse_object(await client.get(STATE))

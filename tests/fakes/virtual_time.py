@@ -5,11 +5,7 @@ import selectors
 import socket
 from collections.abc import Coroutine
 from ipaddress import ip_address
-from typing import Any, TypeVar
-
-from typing_extensions import override
-
-T = TypeVar("T")
+from typing import Any, override
 
 
 class _Selector(selectors.SelectSelector):
@@ -51,7 +47,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         await super().sock_connect(sock, address)
 
 
-def run_virtual(main: Coroutine[Any, Any, T]) -> T:
+def run_virtual[T](main: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine; hours in it take no time."""
     with asyncio.Runner(loop_factory=VirtualLoop) as runner:
         return runner.run(main)

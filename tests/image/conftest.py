@@ -42,7 +42,7 @@ class BuiltImage:
 
     def run(
         self, *command: str, volume: Path, uid: int = 65534
-    ) -> "subprocess.CompletedProcess[str]":
+    ) -> subprocess.CompletedProcess[str]:
         """Run a command as `uid` on the root, where nothing but `volume` at /run can be written."""
         is_root = os.geteuid() == 0
         unshare = ["unshare", "--mount", *([] if is_root else ["--map-root-user"])]

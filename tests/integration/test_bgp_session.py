@@ -16,7 +16,6 @@ from tests.support.bgp_table import message
 from ferrolb.platform.net import BgpEndpoint, BgpNews, BgpSession, ConnectFailed
 from ferrolb.platform.net.bgp import TURN_BYTES
 from ferrolb.platform.net.bgp_socket import open_bgp_socket
-from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.bgp import Notification, PathAttributes, SessionEnded, SessionUp
 from ferrolb.protocols.bgp.constants import SEND_HOLD_MIN_S
 from ferrolb.protocols.codec import NoRoomError
@@ -88,7 +87,7 @@ async def test_a_router_that_tells_much_leaves_the_loop_to_others() -> None:
     async with (
         router(hello=HELLO + update * 600) as loud,
         session(loud.port) as (one, _),
-        timeout(DEADLINE_S),
+        asyncio.timeout(DEADLINE_S),
     ):
         while seen[-1] < 600:
             await asyncio.sleep(0)
@@ -104,7 +103,7 @@ async def test_an_error_of_ours_ends_the_session_instead_of_leaving_it_half_open
         where = BgpEndpoint(address=LOOPBACK, port=listener.getsockname()[1])
         one = BgpSession(node(hold_time_s=2**16), where, on_news=lambda _: None)  # does not fit
         with pytest.raises(NoRoomError):
-            async with timeout(DEADLINE_S):
+            async with asyncio.timeout(DEADLINE_S):
                 await one.run()
 
 
@@ -115,7 +114,7 @@ async def test_the_end_is_told_and_awaited() -> None:
         one = BgpSession(
             node(families=frozenset((V6,)), hold_time_s=0), where, on_news=lambda _: None
         )
-        async with timeout(DEADLINE_S), asyncio.TaskGroup() as tasks:
+        async with asyncio.timeout(DEADLINE_S), asyncio.TaskGroup() as tasks:
             tasks.create_task(one.run())
             await until(lambda: good.connections)
             fill(one)

@@ -12,14 +12,13 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import AsyncExitStack, asynccontextmanager, closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from ipaddress import ip_address
+from typing import override
 
 import pytest
 from tests.support.cluster import free_port
-from typing_extensions import override
 
 from ferrolb.model import NodeName
 from ferrolb.platform.net import AnsweringLoop, GossipBindError, GossipDriver, Rejoin, aes_gcm
-from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.gossip import (
     INCOMING_STREAMS_MAX,
     LAN,
@@ -57,7 +56,7 @@ class Party:
 
     driver: GossipDriver
     events: list[Event]
-    task: "asyncio.Task[None]"
+    task: asyncio.Task[None]
 
     @property
     def membership(self) -> Membership:
@@ -398,7 +397,7 @@ def test_silent_and_slow_connections_are_cut_and_others_served(secret: bytes) ->
             b.driver.join([a.address])
             await until("both know both", lambda: a.names == b.names == {"a", "b"})
             for reader, writer in [*silent, *slow]:
-                async with timeout(DEADLINE_S):
+                async with asyncio.timeout(DEADLINE_S):
                     await _end_of(reader)
                 writer.close()
             await asyncio.gather(*drips)
@@ -422,7 +421,7 @@ def test_half_closed_connections_end_at_once() -> None:
                 reader, writer = await asyncio.open_connection(*where)
                 writer.write(beginning)
                 writer.write_eof()
-                async with timeout(DEADLINE_S / 2):  # the deadline of the machine is later
+                async with asyncio.timeout(DEADLINE_S / 2):  # the deadline of the machine is later
                     await _end_of(reader)
                 writer.close()
             await until(
@@ -458,7 +457,7 @@ def test_connections_beyond_the_limit_are_refused() -> None:
                 "five refused", lambda: a.membership.drops.get(DropReason.STREAMS_FULL, 0) == 5
             )
             for reader, writer in held:
-                async with timeout(DEADLINE_S):
+                async with asyncio.timeout(DEADLINE_S):
                     await _end_of(reader)
                 writer.close()
             assert a.membership.drops[DropReason.STREAM_TIMEOUT] == INCOMING_STREAMS_MAX

@@ -27,7 +27,6 @@ from ferrolb.platform.kube import (
     parse_object,
 )
 from ferrolb.platform.telemetry import ClientMetrics
-from ferrolb.platform.timeouts import timeout
 from ferrolb.speaker.service_status import ServiceStatusReconciler
 from ferrolb.speaker.service_status_plan import wanted_status
 
@@ -96,7 +95,7 @@ class Node:
 
     async def seen(self, is_reached):
         """Wait until a condition on the cache holds."""
-        async with timeout(15):
+        async with asyncio.timeout(15):
             while not is_reached():
                 self.bell.clear()
                 await self.bell.wait()
@@ -247,7 +246,7 @@ async def test_an_object_that_a_restore_brings_back_is_deleted_again(api, namesp
             await a.until(("node-a", "web", ()))
             a.set(WEB, None)
             for is_restored in (True, False):
-                async with timeout(15):
+                async with asyncio.timeout(15):
                     while a.reconciler.is_reported(WEB):  # noqa: ASYNC110
                         await asyncio.sleep(0.01)
                 if is_restored:

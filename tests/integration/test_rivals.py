@@ -12,7 +12,6 @@ from tests.support.cluster import Cluster, pool, running_cluster, service, wait_
 from tests.support.explaining import wait_explained
 
 from ferrolb.platform.kube import SERVICES, WatchOptions, connect
-from ferrolb.platform.timeouts import timeout
 
 NODES = ["172.20.0.2", "172.20.0.3"]
 MARK = "metallb.io/ip-allocated-from-pool"
@@ -54,7 +53,7 @@ def quarrel(cluster: Cluster, change: dict[str, Any], *, seconds: float, name: s
         async with connect(cluster.kubeconfig) as client:
             with suppress(TimeoutError):
                 async with (
-                    timeout(seconds),
+                    asyncio.timeout(seconds),
                     client.stream_watch(SERVICES.path("default"), watch) as lines,
                 ):
                     async for line in lines:

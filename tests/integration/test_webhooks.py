@@ -48,7 +48,7 @@ class Served:
         new = review(pool("new", "198.51.100.0/24"))
         try:
             status, body = ask(self.port, POOLS, new, bundle=self.bundle())
-        except (OSError, ssl.SSLError, ValueError):
+        except OSError, ssl.SSLError, ValueError:
             return False
         return status == 200 and bool(body["response"]["allowed"])
 

@@ -14,7 +14,6 @@ from tests.kernel.network import addresses
 from ferrolb.model import MacAddress
 from ferrolb.sandbox.lab.judging.frames import question, read_frame
 
-_ETH_P_ALL: Final = 3
 _FIRST_S: Final = 3.0
 _SECOND_S: Final = 0.3
 """Waits for an answer, and then for another."""
@@ -29,7 +28,7 @@ def answers(address: str, vlan: int) -> list[tuple[str, str]]:
     mac = MacAddress(bytes([2, 0, 0, 0, 0xEE, number]))
     ipv4, ipv6 = map(ip_address, addresses(vlan, number))
     request = question(ip_address(address), mac=mac, sender4=ipv4, sender6=ipv6)
-    protocol = socket.htons(_ETH_P_ALL)
+    protocol = socket.htons(socket.ETH_P_ALL)
     with inside("client"), socket.socket(socket.AF_PACKET, socket.SOCK_RAW, protocol) as sock:
         sock.sendto(request, (f"eth{vlan}", 0))
         end = time.monotonic() + _FIRST_S

@@ -1,6 +1,5 @@
 """Hosts of the guest, which are network namespaces, and their programs."""
 
-import ctypes
 import gc
 import multiprocessing
 import os
@@ -22,18 +21,16 @@ LOGS: Final = Path("/run/logs")
 
 DEADLINE_S: Final = 120.0
 
-_LIBC: Final = ctypes.CDLL(None)
-
 
 @contextmanager
 def inside(host: str) -> Iterator[None]:
     """Let sockets and processes that are made in this block belong to a host."""
     with Path("/proc/self/ns/net").open("rb") as home, Path("/run/netns", host).open("rb") as there:
-        assert _LIBC.setns(there.fileno(), 0) == 0
+        os.setns(there)
         try:
             yield
         finally:
-            _LIBC.setns(home.fileno(), 0)
+            os.setns(home)
 
 
 def run(host: str, *argv: str, stdin: str = "") -> str:

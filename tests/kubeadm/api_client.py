@@ -10,8 +10,6 @@ import sys
 import time
 from contextlib import suppress
 
-from ferrolb.platform.timeouts import timeout
-
 EVERY_S = 0.05
 PATIENCE_S = 2.0
 
@@ -24,7 +22,7 @@ async def main(address, folder):
     async def read():
         asked = time.monotonic()
         with suppress(OSError):
-            async with timeout(PATIENCE_S):
+            async with asyncio.timeout(PATIENCE_S):
                 reader, writer = await asyncio.open_connection(address, 6443, ssl=context)
                 try:
                     writer.write(b"GET /api/v1/namespaces/default HTTP/1.0\r\n\r\n")

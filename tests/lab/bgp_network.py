@@ -138,7 +138,7 @@ class Network(RoutedCluster):
         self.apply(peer_object("four", ROUTER, **spec), peer_object("six", "fd00:99::2", **spec))
         self.wait_both_led("n1", "n2")
 
-    def start_on_router(self, *argv: str) -> "subprocess.Popen[str]":
+    def start_on_router(self, *argv: str) -> subprocess.Popen[str]:
         command = self.lab.enter_argv("router", argv)
         return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 

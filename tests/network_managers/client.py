@@ -12,8 +12,6 @@ from contextlib import suppress
 from itertools import pairwise
 from urllib.parse import urlsplit
 
-from ferrolb.platform.timeouts import timeout
-
 _PAUSE_S = 0.05
 _ANSWER_S = 15.0
 _REQUEST = b"GET / HTTP/1.1\r\nHost: lab\r\nConnection: keep-alive\r\n\r\n"
@@ -24,7 +22,7 @@ async def _open(url):
     if url.scheme == "https":
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    async with timeout(_ANSWER_S):
+    async with asyncio.timeout(_ANSWER_S):
         return await asyncio.open_connection(url.hostname, url.port, ssl=context)
 
 
@@ -35,10 +33,10 @@ async def _survives(stream, end):
         while not is_last:
             is_last = end.done()
             writer.write(_REQUEST)
-            async with timeout(_ANSWER_S):
+            async with asyncio.timeout(_ANSWER_S):
                 await reader.readuntil(b"}\n")
             await asyncio.sleep(_PAUSE_S)
-    except (OSError, EOFError):
+    except OSError, EOFError:
         return False
     return True
 
@@ -49,7 +47,7 @@ async def _longest_gap(url, end):
 
     async def connect():
         with suppress(OSError):
-            async with timeout(0.5):
+            async with asyncio.timeout(0.5):
                 _, writer = await asyncio.open_connection(url.hostname, url.port)
             writer.close()
             times.append(time.monotonic())

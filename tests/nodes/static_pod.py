@@ -13,7 +13,6 @@ import sys
 import tempfile
 from pathlib import Path
 
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox import START_S
 from ferrolb.sandbox.envtest import find_binaries
 from ferrolb.sandbox.lab.network.topology import NodeHost
@@ -45,7 +44,7 @@ ip -n n1 address add {HOST.ipv4}/32 dev lo"""
 
 async def wait_pod(node: RealNode) -> None:
     ask = ["busybox", "wget", "-Yoff", "-qO-", "http://127.0.0.1:8080/limit"]
-    async with timeout(START_S):
+    async with asyncio.timeout(START_S):
         while (done := await node.run(ask)).returncode:
             for program in node.programs.values():
                 assert program.is_running, program.last_words()

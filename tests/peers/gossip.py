@@ -53,7 +53,7 @@ class Peer:
 
     name: str
     world: PrivateWorld
-    program: "subprocess.Popen[str]"
+    program: subprocess.Popen[str]
     address: str
     """`host:port`."""
     lines: list[tuple[float, dict[str, Any]]] = field(default_factory=list)
@@ -104,7 +104,7 @@ class Peer:
         _, line = self.wait("members", mark=self.command("members"))
         return dict(line)
 
-    def join(self, other: "Peer") -> dict[str, Any]:
+    def join(self, other: Peer) -> dict[str, Any]:
         """Join another member; return what came of it."""
         _, line = self.wait("joined", mark=self.command(f"join {other.address}"))
         return dict(line)

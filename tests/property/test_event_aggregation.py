@@ -2,11 +2,11 @@
 
 import re
 from datetime import UTC, datetime, timedelta
+from typing import override
 
 from hypothesis import given
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
-from typing_extensions import override
 
 from ferrolb.model import MESSAGE_LIMIT_BYTES, EventNote, EventType
 from ferrolb.platform.reconcile.event_text import MAX_NAME

@@ -54,7 +54,7 @@ class Installation:
     controller: Process | None = None
     webhooks: int = field(default_factory=free_port)
     """Port of the controller's webhooks."""
-    speakers: dict[str, "subprocess.Popen[str]"] = field(default_factory=dict)
+    speakers: dict[str, subprocess.Popen[str]] = field(default_factory=dict)
     _generations: dict[str, int] = field(default_factory=dict)
     _probes: int = 0
     _metrics: int = 0

@@ -42,7 +42,7 @@ class Upstream:
     tls: ssl.SSLContext
 
     @classmethod
-    def of(cls, kubeconfig: Path) -> "Upstream":
+    def of(cls, kubeconfig: Path) -> Upstream:
         cluster = yaml.safe_load(kubeconfig.read_text())["clusters"][0]["cluster"]
         authority = base64.b64decode(cluster["certificate-authority-data"]).decode("ascii")
         url = urlsplit(cluster["server"])

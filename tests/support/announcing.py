@@ -53,12 +53,12 @@ _NODES = (make_node(A), make_node(B))
 _POOLS = (make_pool("pool", "10.20.30.0/24", "2001:db8::/64"),)
 
 
-def match(**labels: str) -> "JsonObject":
+def match(**labels: str) -> JsonObject:
     """Make a label selector as it is written in an object."""
     return {"matchLabels": dict(labels)}
 
 
-def ad(name: str = "ad", *, on: "NodeName | None" = None, **spec: "Json") -> "JsonObject":
+def ad(name: str = "ad", *, on: NodeName | None = None, **spec: Json) -> JsonObject:
     """Make an L2Advertisement, `on` one node or on all."""
     if on is not None:
         spec["nodeSelectors"] = [match(node=on)]
@@ -70,7 +70,7 @@ def ad(name: str = "ad", *, on: "NodeName | None" = None, **spec: "Json") -> "Js
     }
 
 
-def prefer(*weights: "tuple[Json, JsonObject]") -> "list[Json]":
+def prefer(*weights: tuple[Json, JsonObject]) -> list[Json]:
     """Make `preferredNodeSelectors` of weights and selectors."""
     return [{"weight": weight, "preference": selector} for weight, selector in weights]
 
@@ -81,16 +81,16 @@ def ends(*nodes: NodeName, anywhere: bool = False) -> Endpoints:
 
 
 def make_view(
-    *ads: "Json",
-    nodes: "Iterable[Node]" = _NODES,
-    members: "Iterable[NodeName] | None" = None,
-    pools: "Iterable[Pool]" = _POOLS,
-    invalid: "Iterable[str]" = (),
+    *ads: Json,
+    nodes: Iterable[Node] = _NODES,
+    members: Iterable[NodeName] | None = None,
+    pools: Iterable[Pool] = _POOLS,
+    invalid: Iterable[str] = (),
     ignores: bool = False,
     lb_class: str = "",
     mixed: bool = False,
-    foreign: "Iterable[NodeName]" = (),
-    lost: "Mapping[NodeName, frozenset[str]] | None" = None,
+    foreign: Iterable[NodeName] = (),
+    lost: Mapping[NodeName, frozenset[str]] | None = None,
 ) -> View:
     """Make a view; the members are all nodes unless given, `foreign` those with MetalLB.
 
@@ -127,15 +127,15 @@ def knowing(view: View, rules: Rules) -> View:
     return replace(view, rules=view.rules | rules)
 
 
-def gossiping(view: View, metadata: "Mapping[NodeName, bytes]") -> View:
+def gossiping(view: View, metadata: Mapping[NodeName, bytes]) -> View:
     """Return the view of speakers with this gossip metadata."""
     return replace(view, fitness=fitness_of(metadata), rules=common_rules(metadata.values()))
 
 
 def answers(
     view: View,
-    service: "Service | None" = None,
-    endpoints: "Endpoints | None" = None,
+    service: Service | None = None,
+    endpoints: Endpoints | None = None,
 ) -> dict[str, str]:
     """Return what each node does: "announces", or why not."""
     if service is None:
@@ -153,7 +153,7 @@ def answers(
 
 
 def leader(
-    view: View, service: "Service | None" = None, endpoints: "Endpoints | None" = None
+    view: View, service: Service | None = None, endpoints: Endpoints | None = None
 ) -> str | None:
     """Return the node that announces, None if nobody does."""
     told = answers(view, service, endpoints)
@@ -162,7 +162,7 @@ def leader(
     return found[0] if found else None
 
 
-def rules_of(view: View, service: "Service", endpoints: Endpoints) -> "Mapping[str, str]":
+def rules_of(view: View, service: Service, endpoints: Endpoints) -> Mapping[str, str]:
     """Return the rule that excludes each node; the verdict is that of any node."""
     verdict = decide(service, endpoints, view, node=view.everybody[0]).verdict
     return {one.node: one.rule.value for one in verdict.excluded}

@@ -59,7 +59,7 @@ class Cable:
     node_end: ConnectionId | None = None
     router_end: ConnectionId | None = None
 
-    def connect(self, *, now: float = 0.0) -> "Cable":
+    def connect(self, *, now: float = 0.0) -> Cable:
         """Start both, and let them talk until they have nothing to say."""
         self.router.start(now=now)  # its own attempts lead nowhere
         (dial,) = (e for e in self.node.start(now=now) if isinstance(e, Dial))

@@ -38,7 +38,7 @@ def make_key(name: str) -> ServiceKey:
     return ServiceKey(namespace or "default", rest)
 
 
-def make_ports(*ports: "str | int") -> tuple[Port, ...]:
+def make_ports(*ports: str | int) -> tuple[Port, ...]:
     """Make ports of texts ("TCP/80") or numbers (TCP)."""
     made = []
     for port in ports:
@@ -50,20 +50,20 @@ def make_ports(*ports: "str | int") -> tuple[Port, ...]:
 def make_service(
     name: str = "svc",
     *,
-    cluster_ips: "str | Iterable[str]" = "10.96.0.1",
-    status: "str | Iterable[str]" = (),
-    hostnames: "Iterable[str]" = (),
-    ports: "Iterable[str | int]" = (80,),
+    cluster_ips: str | Iterable[str] = "10.96.0.1",
+    status: str | Iterable[str] = (),
+    hostnames: Iterable[str] = (),
+    ports: Iterable[str | int] = (80,),
     ip: str = "",
     ips: str | None = None,
     pool: str | None = None,
     sharing: str | None = None,
     from_pool: str | None = None,
-    annotations: "Mapping[str, str] | None" = None,
+    annotations: Mapping[str, str] | None = None,
     policy: IPFamilyPolicy = IPFamilyPolicy.SINGLE_STACK,
-    ip_families: "Iterable[str] | None" = None,
-    labels: "Mapping[str, str] | None" = None,
-    selector: "Mapping[str, str] | None" = None,
+    ip_families: Iterable[str] | None = None,
+    labels: Mapping[str, str] | None = None,
+    selector: Mapping[str, str] | None = None,
     local: bool = False,
     load_balancer: bool = True,
     lb_class: str | None = None,
@@ -124,8 +124,8 @@ def make_pool(
     auto_assign: bool = True,
     avoid_buggy_ips: bool = False,
     priority: int | None = None,
-    namespaces: "Iterable[str] | None" = None,
-    selectors: "Iterable[LabelSelector]" = (),
+    namespaces: Iterable[str] | None = None,
+    selectors: Iterable[LabelSelector] = (),
     legacy: bool = False,
 ) -> Pool:
     """Make a pool of CIDRs and ranges ("10.0.0.0/24", "10.0.0.1-10.0.0.9").
@@ -163,7 +163,7 @@ def make_entry(text: str) -> AddressEntry:
     return AddressEntry(text=text, prefixes=prefixes)
 
 
-def make_pools(*pools: Pool, invalid: "Iterable[str]" = ()) -> PoolSet:
+def make_pools(*pools: Pool, invalid: Iterable[str] = ()) -> PoolSet:
     """Make the set of pools in force; `invalid` names pool objects that could not be read."""
     by_name = {pool.name: pool for pool in sorted(pools, key=lambda pool: pool.name)}
     return PoolSet(
@@ -171,7 +171,7 @@ def make_pools(*pools: Pool, invalid: "Iterable[str]" = ()) -> PoolSet:
     )
 
 
-def _texts(value: "str | Iterable[str]") -> list[str]:
+def _texts(value: str | Iterable[str]) -> list[str]:
     if isinstance(value, str):
         return [text for text in value.split(",") if text]
     return list(value)

@@ -13,9 +13,7 @@ if TYPE_CHECKING:
 NAMESPACE = "metallb-system"
 
 
-def pool_object(
-    name: str = "pool", *addresses: "Json", age: int = 0, **spec: "Json"
-) -> "JsonObject":
+def pool_object(name: str = "pool", *addresses: Json, age: int = 0, **spec: Json) -> JsonObject:
     """Make an IPAddressPool; an object of a higher `age` (up to 99) is older."""
     return {
         "apiVersion": "metallb.io/v1beta1",
@@ -27,11 +25,11 @@ def pool_object(
 
 def legacy_object(
     name: str = "pool",
-    *addresses: "Json",
+    *addresses: Json,
     age: int = 0,
-    protocol: "Json" = "layer2",
-    **spec: "Json",
-) -> "JsonObject":
+    protocol: Json = "layer2",
+    **spec: Json,
+) -> JsonObject:
     """Make an AddressPool."""
     return {
         "apiVersion": "metallb.io/v1beta1",
@@ -41,7 +39,7 @@ def legacy_object(
     }
 
 
-def community_object(name: str = "community", age: int = 0, **aliases: "Json") -> "JsonObject":
+def community_object(name: str = "community", age: int = 0, **aliases: Json) -> JsonObject:
     """Make a Community of aliases and their values."""
     return {
         "apiVersion": "metallb.io/v1beta1",
@@ -52,10 +50,10 @@ def community_object(name: str = "community", age: int = 0, **aliases: "Json") -
 
 
 def parse(
-    *pools: "Json",
-    legacy: "Iterable[Json]" = (),
-    communities: "Iterable[Json]" = (),
-    namespaces: "Mapping[str, Mapping[str, str]] | None" = None,
+    *pools: Json,
+    legacy: Iterable[Json] = (),
+    communities: Iterable[Json] = (),
+    namespaces: Mapping[str, Mapping[str, str]] | None = None,
     after: PoolConfig | None = None,
 ) -> PoolConfig:
     """Parse these objects, `after` an earlier parse or at start."""
@@ -87,7 +85,7 @@ def prefixes(config: PoolConfig) -> dict[str, list[str]]:
     }
 
 
-def _metadata(name: str, age: int) -> "JsonObject":
+def _metadata(name: str, age: int) -> JsonObject:
     return {
         "name": name,
         "namespace": NAMESPACE,

@@ -88,7 +88,7 @@ def frr_k8s_definitions() -> str:
 
 def start_frr_k8s(
     lab: Lab, node: str, log: Path, namespace: str = "metallb-system"
-) -> "subprocess.Popen[bytes]":
+) -> subprocess.Popen[bytes]:
     """Start it on a node; it ends with the lab."""
     kubeconfig = str(lab.folder / "kubeconfig-node")
     argv = ("unshare", "--mount", "sh", "-ec", _NODE, "sh", str(_built()), kubeconfig, node)

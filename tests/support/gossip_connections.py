@@ -19,9 +19,9 @@ class Socket:
     """One end of a connection. It belongs to one process: a restart makes a new `Host`."""
 
     name: str
-    host: "Host"
+    host: Host
     stream: StreamId | None = None
-    peer: "Socket | None" = None
+    peer: Socket | None = None
     unsent: bytes = b""
     is_closed: bool = False
     is_dropped: bool = False
@@ -31,7 +31,7 @@ class Socket:
 class Connections:
     """The TCP of all kernels, and the firewalls between them."""
 
-    def __init__(self, network: "GossipNetwork") -> None:
+    def __init__(self, network: GossipNetwork) -> None:
         self._network = network
         self.rejecting: set[str] = set()
         """Hosts whose firewall answers new connections with a reset, in both directions."""

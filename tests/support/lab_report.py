@@ -39,7 +39,7 @@ class _Record:
     """The logs of real nodes' containers; they are saved, but too many to show."""
 
     @classmethod
-    def of(cls, lab: Lab, since: float) -> "_Record":
+    def of(cls, lab: Lab, since: float) -> _Record:
         try:
             frames = frame_lines(Witness(lab.folder).claims(since))
         except LabError as error:

@@ -38,7 +38,7 @@ def key_of(obj: dict[str, Any]) -> tuple[str, str]:
 
 
 class Speaker:
-    def __init__(self, node: str, cluster: "Cluster") -> None:
+    def __init__(self, node: str, cluster: Cluster) -> None:
         self.node, self.cluster = node, cluster
         self.versions = InForce()
 

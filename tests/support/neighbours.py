@@ -60,7 +60,7 @@ class Neighbour:
     def is_openshift(self) -> bool:
         return self.name.startswith("openshift")
 
-    def then(self, name: str, version: str, **changes: Any) -> "Neighbour":
+    def then(self, name: str, version: str, **changes: Any) -> Neighbour:
         """Return a later row. It `adds` or `drops` CRDs and fields, `gains` or `loses` rights."""
         missing = self.missing.difference(changes.pop("adds", "").split())
         missing = missing.union(changes.pop("drops", "").split())

@@ -62,7 +62,7 @@ class PrivateWorld:
         at: str = "",
         log: Path | None = None,
         env: Mapping[str, str] | None = None,
-    ) -> "subprocess.Popen[str]":
+    ) -> subprocess.Popen[str]:
         """Start a program; its standard input and output are pipes, `log` takes its errors.
 
         The process returned is the one that enters the world and waits: use `kill` for signals.
@@ -80,14 +80,14 @@ class PrivateWorld:
         self._programs.append(program)
         return program
 
-    def usage(self, program: "subprocess.Popen[str]") -> tuple[float, float]:
+    def usage(self, program: subprocess.Popen[str]) -> tuple[float, float]:
         """Return the CPU seconds and the resident MiB of a running program of `start`."""
         stat = Path(f"/proc/{_only_child(program.pid)}/stat").read_text(encoding="ascii")
         fields = stat.rpartition(")")[2].split()
         ticks, pages = int(fields[11]) + int(fields[12]), int(fields[21])
         return ticks / os.sysconf("SC_CLK_TCK"), pages * os.sysconf("SC_PAGE_SIZE") / 2**20
 
-    def kill(self, program: "subprocess.Popen[str]", number: int = signal.SIGKILL) -> None:
+    def kill(self, program: subprocess.Popen[str], number: int = signal.SIGKILL) -> None:
         """Send a signal to a running program of `start`; SIGKILL waits for its end."""
         os.kill(_only_child(program.pid), number)
         if number == signal.SIGKILL:

@@ -3,11 +3,9 @@
 import json
 from collections.abc import Callable, Iterable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from ferrolb.diagnostics.collect.redaction import Redactor
-
-T = TypeVar("T")
 
 
 def gathered(objects: Iterable[Any]) -> list[Any]:
@@ -17,7 +15,7 @@ def gathered(objects: Iterable[Any]) -> list[Any]:
     return [*map(Redactor().redact, ordered)]
 
 
-def ask_saved(path: Path, objects: list[Any], ask: Callable[[], T]) -> T:
+def ask_saved[T](path: Path, objects: list[Any], ask: Callable[[], T]) -> T:
     """Write the objects to `path` and return the answer, which an archive must give too."""
     answers = []
     for items in (gathered(objects), objects):

@@ -26,7 +26,7 @@ _LINE_BYTES: Final = 65_536
 class Program:
     """A running program, with the methods of `subprocess.Popen` that tests use."""
 
-    def __init__(self, starter: "Starter", pid: int, arguments: Sequence[str]) -> None:
+    def __init__(self, starter: Starter, pid: int, arguments: Sequence[str]) -> None:
         self.pid = pid
         self.returncode: int | None = None
         self._starter = starter

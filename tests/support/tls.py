@@ -1,8 +1,6 @@
 """Certificates as old clusters have them, and a TLS handshake in memory."""
 
-import asyncio
 import ssl
-from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
 from pathlib import Path
@@ -89,9 +87,3 @@ def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext, *, name: str) ->
                 ends.remove(end)
             except ssl.SSLWantReadError:
                 pass
-
-
-def abort(writer: asyncio.StreamWriter) -> None:
-    """Cut a connection that may have TLS; Python 3.11.2 fails if both ends have closed it."""
-    with suppress(AttributeError):
-        writer.transport.abort()

@@ -10,8 +10,6 @@ import time
 from contextlib import suppress
 from itertools import pairwise
 
-from ferrolb.platform.timeouts import timeout
-
 
 async def main(address, ca_file):
     context, times, ended = ssl.create_default_context(cafile=ca_file), [], asyncio.Event()
@@ -19,7 +17,7 @@ async def main(address, ca_file):
 
     async def connect():
         with suppress(OSError):
-            async with timeout(0.5):
+            async with asyncio.timeout(0.5):
                 _, writer = await asyncio.open_connection(address, 6443, ssl=context)
             writer.transport.abort()
             times.append(time.monotonic())

@@ -66,7 +66,7 @@ class World:
 
     # what users and administrators do
 
-    def apply(self, *services: Service) -> "World":
+    def apply(self, *services: Service) -> World:
         """Create Services, or change all but the status of existing ones; then run."""
         for service in services:
             self.put(service)
@@ -81,7 +81,7 @@ class World:
         self.services[service.key] = service
         self.queue |= {service.key} | (self.engine.set_uses(service) & self.services.keys())
 
-    def delete(self, *names: str) -> "World":
+    def delete(self, *names: str) -> World:
         for name in names:
             key = make_key(name)
             del self.services[key]
@@ -89,11 +89,11 @@ class World:
             self.queue |= self.engine.forget(key, now=self.now)
         return self.run()
 
-    def set_pools(self, *pools: Pool, invalid: "Iterable[str]" = ()) -> "World":
+    def set_pools(self, *pools: Pool, invalid: Iterable[str] = ()) -> World:
         """Put pools in force; the first time this is the start of the controller."""
         return self.configure(make_pools(*pools, invalid=invalid))
 
-    def configure(self, pools: PoolSet) -> "World":
+    def configure(self, pools: PoolSet) -> World:
         is_start, self.pools = self.pools is None, pools
         concerned = self.engine.set_pools(self.pools)
         if is_start:
@@ -102,7 +102,7 @@ class World:
         self.queue |= concerned & self.services.keys()
         return self.run()
 
-    def foreign_write(self, name: str, *ips: str) -> "World":
+    def foreign_write(self, name: str, *ips: str) -> World:
         """Let another client write a status."""
         key = make_key(name)
         self.services[key] = replace(
@@ -111,7 +111,7 @@ class World:
         self.queue.add(key)
         return self.run()
 
-    def restart(self) -> "World":
+    def restart(self) -> World:
         """Start a new controller, with nothing but what the API server has."""
         self.engine = self.make_engine()
         if self.pools is not None:
@@ -120,13 +120,13 @@ class World:
         self.queue = set(self.services)
         return self.run()
 
-    def set_node(self, name: str, *ips: str) -> "World":
+    def set_node(self, name: str, *ips: str) -> World:
         """Let a Node have these addresses, none when it goes."""
         woken = self.engine.set_node(NodeName(name), [parse_address(ip) for ip in ips])
         self.queue |= woken & self.services.keys()
         return self.run()
 
-    def wait(self, seconds: float) -> "World":
+    def wait(self, seconds: float) -> World:
         """Let time pass."""
         self.now += seconds
         due = {key for key, at in self.later.items() if at <= self.now}
@@ -135,13 +135,13 @@ class World:
         self.queue |= due & self.services.keys()
         return self.run()
 
-    def wait_out_delay(self) -> "World":
+    def wait_out_delay(self) -> World:
         """Let the takeaway delay pass: until then a Service keeps even an illegal address."""
         return self.wait(TAKEAWAY_DELAY_S)
 
     # what the controller does
 
-    def run(self) -> "World":
+    def run(self) -> World:
         for _ in range(20 * len(self.services) + 20):
             if not self.queue:
                 return self
@@ -194,21 +194,19 @@ class World:
     def last(self, name: str = "svc") -> Outcome:
         return self.outcomes[make_key(name)]
 
-    def forget_history(self) -> "World":
+    def forget_history(self) -> World:
         self.events.clear()
         self.writes.clear()
         self.passes.clear()
         return self
 
-    def rerun(self) -> "World":
+    def rerun(self) -> World:
         """Look at every Service once more."""
         self.queue |= self.services.keys()
         return self.run()
 
 
-def written(
-    service: Service, ingress: "Iterable[Ingress | IPAddress]", pool: str | None
-) -> Service:
+def written(service: Service, ingress: Iterable[Ingress | IPAddress], pool: str | None) -> Service:
     """Return the Service with this status and this pool annotation."""
     entries = tuple(e if isinstance(e, Ingress) else Ingress(ip=e) for e in ingress)
     marks = {name: value for name, value in service.annotations.items() if name != POOL_MARK}

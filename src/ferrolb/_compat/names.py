@@ -5,9 +5,7 @@ from __future__ import annotations
 from functools import partial
 from importlib.machinery import PathFinder, SourceFileLoader
 from pkgutil import resolve_name
-from typing import TYPE_CHECKING, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, override
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

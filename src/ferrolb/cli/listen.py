@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, override
 
 import click
-from typing_extensions import override
 
 
 @dataclass(frozen=True, slots=True)

@@ -139,6 +139,6 @@ def _can_select(curve: str) -> bool:
     """Return whether this Python can limit TLS to a curve; Debian 12's cannot for X25519."""
     try:
         ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).set_ecdh_curve(curve)
-    except (ValueError, ssl.SSLError):
+    except ValueError, ssl.SSLError:
         return False
     return True

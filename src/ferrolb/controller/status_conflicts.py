@@ -22,7 +22,6 @@ from ferrolb.platform.kube import (
 )
 from ferrolb.platform.reconcile import EventSubject, Need, Overwrites
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from ferrolb.decisions.assign import Outcome
@@ -152,7 +151,7 @@ class StatusConflicts:
 
     async def _ask(self, obj: ServiceObject, field: WrittenField) -> str:
         try:
-            async with timeout(ASKING_S):
+            async with asyncio.timeout(ASKING_S):
                 return await self._writer.find_other_writer(obj, field)
         except (ApiError, TimeoutError) as error:
             get_logger().debug("other writer unknown", service=obj.metadata.name, error=str(error))

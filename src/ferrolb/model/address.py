@@ -13,16 +13,14 @@ from ipaddress import (
     IPv6Interface,
     IPv6Network,
 )
-from typing import TYPE_CHECKING, TypeAlias
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, override
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-IPAddress: TypeAlias = IPv4Address | IPv6Address
-IPInterface: TypeAlias = IPv4Interface | IPv6Interface
-IPNetwork: TypeAlias = IPv4Network | IPv6Network
+type IPAddress = IPv4Address | IPv6Address
+type IPInterface = IPv4Interface | IPv6Interface
+type IPNetwork = IPv4Network | IPv6Network
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +34,7 @@ class BadAddress:
         return self.text
 
 
-RequestedAddress: TypeAlias = IPAddress | BadAddress
+type RequestedAddress = IPAddress | BadAddress
 
 
 class Family(StrEnum):

@@ -5,9 +5,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from typing import TYPE_CHECKING, Final, NamedTuple
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, NamedTuple, override
 
 from ferrolb.model.extent import NO_EXTENT, Extent
 

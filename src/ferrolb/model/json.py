@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TypeAlias, Union
-
-Json: TypeAlias = Union["JsonObject", "JsonArray", str, int, float, bool, None]
-JsonObject: TypeAlias = dict[str, Json]
-JsonArray: TypeAlias = list[Json]
+type Json = JsonObject | JsonArray | str | int | float | bool | None
+type JsonObject = dict[str, Json]
+type JsonArray = list[Json]
 
 
 def object_at(value: Json, *path: str) -> JsonObject:

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import NamedTuple, NewType
-
-from typing_extensions import override
+from typing import NamedTuple, NewType, override
 
 Namespace = NewType("Namespace", str)
 NodeName = NewType("NodeName", str)

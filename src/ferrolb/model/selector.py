@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import TYPE_CHECKING, assert_never
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, assert_never, override
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

@@ -171,7 +171,7 @@ class Lost:
     """Netlink messages were lost, or a change interrupted a dump; the caller must dump again."""
 
 
-Message = LinkMessage | AddressMessage | NeighbourMessage | DumpDone | Lost
+type Message = LinkMessage | AddressMessage | NeighbourMessage | DumpDone | Lost
 
 _BODIES: Final = {
     MessageType.GET_LINK: bytes(_LINK.size),

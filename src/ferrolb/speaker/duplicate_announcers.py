@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from math import inf
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -52,7 +52,7 @@ MEMORY_S: Final = 120.0
 It is twice the longest time that a speaker waits before it writes a deleted status again.
 """
 
-Overlaps: TypeAlias = dict[str, frozenset[str]]
+type Overlaps = dict[str, frozenset[str]]
 """Maps each other node that also announces a Service to the addresses in its ServiceL2Status.
 
 An empty set stands for all of the Service's addresses.

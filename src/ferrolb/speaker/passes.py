@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from enum import IntEnum
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.clock import Timer, now
 from ferrolb.platform.kube import QueueDriver
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from ferrolb.platform.kube import QueueObserver, RequeueAfter
 
-_Key: TypeAlias = tuple[str, str]
+type _Key = tuple[str, str]
 
 MAX_HOLD_S: Final = 5.0
 """The longest time for which a takeover holds other passes back. It usually takes 0.2 s."""

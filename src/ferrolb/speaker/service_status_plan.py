@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import hashlib
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.model import InterfaceRule
 from ferrolb.platform.kube import (
@@ -83,10 +83,10 @@ class Delete:
     """Whether the object is another node's, whose speaker gets time to delete it first."""
 
 
-Told: TypeAlias = "InterfaceRule | frozenset[str]"
+type Told = InterfaceRule | frozenset[str]
 """Through which interfaces a Service is announced, or to which BGPPeers."""
 
-Action: TypeAlias = Create | PatchMetadata | PatchStatus | Delete
+type Action = Create | PatchMetadata | PatchStatus | Delete
 
 
 def node_label(node: NodeName) -> str:

@@ -85,5 +85,5 @@ def _end_of_file(path: Path) -> datetime | None:
 
     try:
         return x509.load_pem_x509_certificate(path.read_bytes()).not_valid_after_utc
-    except (OSError, ValueError, x509.InvalidVersion):
+    except OSError, ValueError, x509.InvalidVersion:
         return None

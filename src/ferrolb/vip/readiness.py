@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import h11
 
 from ferrolb.platform.net import listening_addresses
-from ferrolb.platform.timeouts import timeout
 from ferrolb.vip.certificates import end_of_peer, judge_distrust, load_context, refusal
 from ferrolb.vip.server import UNREADY_S, Check
 
@@ -123,7 +122,7 @@ class _Client:
     async def ask(self) -> Result:
         result = _timeout_result(self._options)
         try:
-            async with timeout(self._options.api_timeout_s + UNREADY_S):
+            async with asyncio.timeout(self._options.api_timeout_s + UNREADY_S):
                 result = await self._ask_again() or await self._ask_anew()
         except TimeoutError:
             pass
@@ -140,7 +139,7 @@ class _Client:
         self._http.start_next_cycle()
         try:
             return await self._request(*self._streams)
-        except (OSError, h11.RemoteProtocolError):
+        except OSError, h11.RemoteProtocolError:
             self.close()
             return None
 

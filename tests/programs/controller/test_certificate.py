@@ -51,7 +51,7 @@ def https(memory_hosts, monkeypatch):
 
 def connects(https, authorities, name=NAME):
     client = ssl.create_default_context(cadata=authorities.decode())
-    client.verify_flags &= ~ssl.VERIFY_X509_STRICT  # as the API server, and Python before 3.13
+    client.verify_flags &= ~ssl.VERIFY_X509_STRICT  # as the API server
     try:
         shake_hands(client, https.tls, name=name)
     except ssl.SSLCertVerificationError:

@@ -1,10 +1,11 @@
 """Every key that is asked for is handed out in time, and never to two workers at once."""
 
+from typing import override
+
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 from tests.support.repetitions import examples
-from typing_extensions import override
 
 from ferrolb.platform.reconcile import Backoff, Queue
 

@@ -31,8 +31,6 @@ import pytest
 from tests.fakes import forking_devserver
 from tests.support.repetitions import amount, variants
 
-from ferrolb.platform.timeouts import timeout
-
 pytestmark = pytest.mark.anyio
 
 WRITERS: Final = 4
@@ -131,7 +129,7 @@ class Server:
 
     async def _line(self) -> list[str]:
         assert self._process.stdout is not None
-        async with timeout(DEADLINE_S):
+        async with asyncio.timeout(DEADLINE_S):
             return (await self._process.stdout.readline()).decode().split()
 
 
@@ -240,7 +238,7 @@ class Story:
                     assert shown > version, "the watch began too early"
                     self.saw(shown)
                     self.shown[metadata["name"]] = (event["type"], shown)
-        except (httpx2.HTTPError, json.JSONDecodeError):
+        except httpx2.HTTPError, json.JSONDecodeError:
             return
 
     async def judge(self, client: httpx2.AsyncClient) -> int:

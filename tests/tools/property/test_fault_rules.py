@@ -27,7 +27,7 @@ from ferrolb.sandbox.devserver.faults.rules import (
     parse_rule,
 )
 
-VERBS = get_args(FaultVerb)
+VERBS = get_args(FaultVerb.__value__)
 NAMES = st.sampled_from(["", "a", "b"])
 ACTIONS: st.SearchStrategy[Action] = st.one_of(
     st.builds(Delay, seconds=st.floats(0.001, MAX_DELAY_S)),

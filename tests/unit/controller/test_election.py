@@ -5,13 +5,12 @@ import json
 import random
 from contextlib import suppress
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, override
 
 import pytest
 from click.testing import CliRunner
 from tests.fakes.virtual_time import run_virtual
 from tests.support.repetitions import examples
-from typing_extensions import override
 
 from ferrolb.cli.controller import command
 from ferrolb.controller.leader_election.candidate import Candidate

@@ -9,7 +9,6 @@ from tests.fakes.object_api import Refusal, serve_objects
 from ferrolb.controller import memberlist
 from ferrolb.controller.memberlist import MemberlistSecret
 from ferrolb.platform.runtime import Health
-from ferrolb.platform.timeouts import timeout
 
 pytestmark = pytest.mark.anyio
 
@@ -48,11 +47,11 @@ async def test_a_refusal_by_the_roles_is_insisted_against_and_shown(monkeypatch)
         api.refuse = refuse
         assert not await secret(client).ensure()
         task = asyncio.create_task(secret(client).insist(health))
-        async with timeout(5):
+        async with asyncio.timeout(5):
             await tried.wait()
         assert "memberlist secret" in health.failures
         api.refuse = lambda seen: None
-        async with timeout(5):
+        async with asyncio.timeout(5):
             await task
         assert health.failures == {}
         assert "secretkey" in api.objects[OBJECT]["data"]

@@ -72,7 +72,7 @@ class Controller:
             caches = [one for kind, one in self.watches.sources() if kind.kind == raw["kind"]]
             caches[0 if metadata["namespace"] == NAMESPACE else 1].put(decode_raw(data))
 
-    def play(self, *steps) -> "Controller":
+    def play(self, *steps) -> Controller:
         """Apply objects, waiting where a step is a number of seconds, and then wait a minute."""
         pool = made("IPAddressPool", "lan", addresses=["10.0.0.0/24"])
         run_virtual(self._play(pool, node("a"), node("b"), service("web", ip="10.0.0.1"), *steps))

@@ -2,12 +2,12 @@
 
 import asyncio
 from ipaddress import ip_address
+from typing import override
 
 import pytest
 from tests.fakes.l2_status_api import L2StatusApi
 from tests.fakes.virtual_time import run_virtual
 from tests.unit.speaker.status_writers import ALL, WEB, Speaker, running
-from typing_extensions import override
 
 from ferrolb.model import InterfaceRule, NodeName, ServiceKey
 from ferrolb.model.rbac import Right

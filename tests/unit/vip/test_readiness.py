@@ -7,7 +7,7 @@ from ipaddress import ip_address
 from types import SimpleNamespace
 
 import pytest
-from tests.support.tls import abort, key_pem, pem, serving, signed
+from tests.support.tls import key_pem, pem, serving, signed
 
 from ferrolb.vip.certificates import expiry_warnings
 from ferrolb.vip.readiness import CHECKS_PER_CONNECTION, SERVER_NAME, follow_readiness
@@ -51,7 +51,7 @@ async def reports_of(
             for data in responses:
                 await reader.readuntil(b"\r\n\r\n")
                 writer.write(data)
-        abort(writer)
+        writer.transport.abort()
 
     (folder / "ca.crt").write_bytes(pem(trusted[0]))
     shown = signed(name, authority=signer, lasts_s=lasts_s)

@@ -22,7 +22,6 @@ from ferrolb.platform.kube import (
     decode_service,
     has_right,
 )
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -79,7 +78,7 @@ async def _review_rights(
             missing = [right for right in needed if not await has_right(client, right)]
         rights.set_needed(missing, by=DROP_LABEL)
         with suppress(TimeoutError):
-            async with timeout(LACKING_RIGHTS_S if missing else RIGHTS_S):
+            async with asyncio.timeout(LACKING_RIGHTS_S if missing else RIGHTS_S):
                 await has_changed.wait()
 
 

@@ -22,7 +22,6 @@ from ferrolb.platform.kube import (
     NotFoundError,
 )
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -142,7 +141,7 @@ class Candidate:
             wait_s = retry_s
             began_at = clock.now()
             try:
-                async with timeout(self._election.deadline_s):
+                async with asyncio.timeout(self._election.deadline_s):
                     await self._step()
             except (ApiError, TimeoutError) as error:
                 if isinstance(error, _REFUSALS) and not self.joined.is_set():
@@ -156,7 +155,7 @@ class Candidate:
             self._on_step()
             self._stepped.set()
             with suppress(TimeoutError):
-                async with timeout(max(0.0, wait_s)):
+                async with asyncio.timeout(max(0.0, wait_s)):
                     await self._wake.wait()
 
     async def _step(self) -> None:
@@ -204,7 +203,7 @@ class Candidate:
         before = self._election.record
         try:
             written = await self.store.write(proposal)
-        except (AlreadyExistsError, ConflictError, NotFoundError):
+        except AlreadyExistsError, ConflictError, NotFoundError:
             await self._read()
             if self._election.record == before:
                 raise
@@ -239,7 +238,7 @@ class Candidate:
         if term is not None:
             term.end()
         try:
-            async with timeout(RELEASE_S):
+            async with asyncio.timeout(RELEASE_S):
                 if self.joined.is_set() and not self._is_known and self.error is None:
                     await self._read()  # the cancelled request may have acquired it
                 while record := election.release(None if term is None else term.in_flight()):

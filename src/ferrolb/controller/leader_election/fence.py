@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import secrets
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
@@ -17,7 +18,6 @@ from ferrolb.platform.kube import (
     allocated_from,
 )
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from ferrolb.controller.leader_election.term import Term
@@ -59,7 +59,7 @@ async def fence_services(
         queue.add(key)
     if left:
         with suppress(TimeoutError):
-            async with timeout(PATIENCE_S):
+            async with asyncio.timeout(PATIENCE_S):
                 await queue.run()
     if left or refused:
         get_logger().warning(

@@ -98,7 +98,7 @@ class LeaseStore:
 
         RBAC is checked first, and the outdated resourceVersion keeps the request from any effect.
         """
-        outdated = body | {"metadata": {"name": self._name, "resourceVersion": "1"}}
+        outdated: JsonObject = {**body, "metadata": {"name": self._name, "resourceVersion": "1"}}
         with suppress(ConflictError, NotFoundError):
             await self._client.update(self.resource.path(self._namespace, self._name), outdated)
 
@@ -124,7 +124,7 @@ class LeaseStore:
         text = object_at(obj.content, "metadata", "annotations").get(_RECORD)
         try:
             record = msgspec.json.decode(str(text), type=LeaseRecord)
-        except (msgspec.DecodeError, RecursionError):
+        except msgspec.DecodeError, RecursionError:
             record = LeaseRecord(is_edited=True)
         if self.resource is LEASES:
             spec = object_at(obj.content, "spec")

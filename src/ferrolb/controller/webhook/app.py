@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -25,7 +25,6 @@ from ferrolb.decisions.admission import (
     objects_needed,
     read_review,
 )
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -35,7 +34,7 @@ if TYPE_CHECKING:
     from ferrolb.controller.webhook.existing import ExistingObjects
     from ferrolb.model import Json, JsonObject, ServiceKey
 
-Assigned: TypeAlias = "Callable[[], Mapping[ServiceKey, Sequence[str]]]"
+type Assigned = Callable[[], Mapping[ServiceKey, Sequence[str]]]
 """A function that returns the addresses of each known Service that has more than one."""
 
 CONVERT_PATH: Final = "/convert"
@@ -115,7 +114,7 @@ class WebhookApp:
         """Read the body into `chunks`; return an HTTP error if it is too large, late or cut off."""
         size = 0
         try:
-            async with timeout(BODY_S):
+            async with asyncio.timeout(BODY_S):
                 while True:
                     message = await receive()
                     if message["type"] != "http.request":
@@ -171,7 +170,7 @@ class WebhookApp:
         validates stored objects again.
         """
         try:
-            async with timeout(within_s):
+            async with asyncio.timeout(within_s):
                 await self._turn.acquire()
                 self._validating = asyncio.create_task(asyncio.to_thread(work))
                 self._validating.add_done_callback(lambda _: self._turn.release())

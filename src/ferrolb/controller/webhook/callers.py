@@ -32,7 +32,6 @@ from ferrolb.platform.kube import (
     decode_answer,
 )
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -238,7 +237,7 @@ class Callers:
     async def wait(self, longest_s: float | None = None) -> None:
         """Wait until the webhook configuration or a CRD changes, for at most `longest_s`."""
         with suppress(TimeoutError):
-            async with timeout(longest_s):
+            async with asyncio.timeout(longest_s):
                 await self.changed.wait()
         self.changed.clear()
 

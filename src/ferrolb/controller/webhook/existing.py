@@ -24,7 +24,6 @@ from ferrolb.platform.kube import (
     each_page,
     parse_object,
 )
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -94,7 +93,7 @@ class ExistingObjects:
     async def _read(self, kind: str) -> list[Json]:
         cause = f"no answer in {PATIENCE_S:g} s"
         try:
-            async with timeout(PATIENCE_S):
+            async with asyncio.timeout(PATIENCE_S):
                 while True:
                     try:
                         return await self._list(_RESOURCES[kind])

@@ -53,7 +53,7 @@ class Identity:
             key = serialization.load_pem_private_key(self.key, None)
             covered = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName)
             authorities = x509.load_pem_x509_certificates(self.authorities)
-        except (ValueError, TypeError, x509.ExtensionNotFound):
+        except ValueError, TypeError, x509.ExtensionNotFound:
             return False
         names_covered = {str(name.value) for name in covered.value}
         return (
@@ -86,7 +86,7 @@ def identity_from(data: Mapping[str, str]) -> Identity | None:
         parts = {
             name: base64.b64decode(data.get(key, ""), validate=True) for name, key in _KEYS.items()
         }
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         return None
     return Identity(**parts) if all(parts.values()) else None
 
@@ -124,7 +124,7 @@ def _authority(identity: Identity, *, now: datetime) -> KeyPair | None:
     try:
         certificate = x509.load_pem_x509_certificate(identity.authorities)
         key = serialization.load_pem_private_key(identity.authority_key, None)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return None
     if not isinstance(key, ec.EllipticCurvePrivateKey) or not _is_valid(certificate, now):
         return None
@@ -150,6 +150,6 @@ def _is_valid(certificate: x509.Certificate, now: datetime) -> bool:
 def _has_signed(authority: x509.Certificate, certificate: x509.Certificate) -> bool:
     try:
         certificate.verify_directly_issued_by(authority)
-    except (ValueError, TypeError, InvalidSignature):
+    except ValueError, TypeError, InvalidSignature:
         return False
     return True

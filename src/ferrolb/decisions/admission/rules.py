@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.admission.reviews import Decision, Refusal
 from ferrolb.decisions.config import (
@@ -47,10 +47,10 @@ _DISABLE_MP: Final = (
     "disable mp is deprecated and has no effect since it's the default behavior now"
 )
 
-Existing: TypeAlias = Mapping[str, Sequence[Json]]
+type Existing = Mapping[str, Sequence[Json]]
 """The objects in the installation's namespace, by kind, without the one under review."""
 
-Check: TypeAlias = Callable[[Json, Existing], Decision]
+type Check = Callable[[Json, Existing], Decision]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, override
 
 from ferrolb.decisions.assign.engine import Engine
 from ferrolb.decisions.assign.request import addresses_in

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import Reason
 
@@ -14,7 +14,6 @@ if TYPE_CHECKING:
     from ferrolb.decisions.ipam import AddressChange, Refused
     from ferrolb.model import IPAddress, PoolName, ServiceKey
 
-_T = TypeVar("_T")
 
 _OCCUPIED: Final = (Reason.NO_FREE_ADDRESS, Reason.SHARING_REFUSED, Reason.PORT_IN_USE)
 """The reasons for a failed assignment that may end when one of the pool's addresses is freed."""
@@ -105,7 +104,7 @@ class WaitingServices:
         return woken
 
 
-def _discard(index: dict[_T, set[ServiceKey]], at: _T, key: ServiceKey) -> None:
+def _discard[T](index: dict[T, set[ServiceKey]], at: T, key: ServiceKey) -> None:
     index[at].discard(key)
     if not index[at]:
         del index[at]

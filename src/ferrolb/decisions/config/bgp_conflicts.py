@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config.aggregation import MAX_LENGTH, aggregation_issues
 from ferrolb.decisions.config.bgp_advertisements import BGP_ADVERTISEMENT_KIND
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.config.pools import PoolDraft
     from ferrolb.model import BgpAdvertisement, Json, PoolName
 
-Nodes: TypeAlias = "Sequence[Mapping[str, str]]"
+type Nodes = Sequence[Mapping[str, str]]
 """The labels of each node."""
 
 

@@ -12,7 +12,7 @@ A pool with one bad line in `spec.addresses` is rejected as a whole.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Final, Protocol
 
 from ferrolb.decisions.config.errors import Issue
 
@@ -36,28 +36,25 @@ _GROWN: Final = 2
 _NEW: Final = 3
 """Ranks of an object against its accepted version. The lower rank wins a conflict."""
 
-DraftT = TypeVar("DraftT")
-_InputT_contra = TypeVar("_InputT_contra", contravariant=True)
 
-
-class Ledger(Protocol[_InputT_contra]):
+class Ledger[InputT](Protocol):
     """Holds the objects accepted so far, and finds their conflicts with another one."""
 
-    def conflicts(self, draft: _InputT_contra, /) -> list[Issue]:
+    def conflicts(self, draft: InputT, /) -> list[Issue]:
         """Return the conflicts between a parsed configuration object and those accepted so far."""
         ...
 
-    def add(self, draft: _InputT_contra, place: int, /) -> None:
+    def add(self, draft: InputT, place: int, /) -> None:
         """Accept a parsed configuration object, so that later ones are checked against it."""
         ...
 
-    def covers(self, draft: _InputT_contra, /) -> bool:
+    def covers(self, draft: InputT, /) -> bool:
         """Return whether the parsed object uses only names or addresses that accepted ones use."""
         ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Candidate(Generic[DraftT]):
+class Candidate[DraftT]:
     """A configuration object as now written, to be checked for conflicts with the others.
 
     If it has `issues`, `draft` is the readable part.
@@ -70,14 +67,14 @@ class Candidate(Generic[DraftT]):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Resolution(Generic[DraftT]):
+class Resolution[DraftT]:
     """The version of each configuration object that applies, and each one's errors by index."""
 
     in_force: Mapping[ObjectRef, DraftT]
     issues: tuple[list[Issue], ...]
 
 
-def resolve_conflicts(
+def resolve_conflicts[DraftT](
     candidates: Sequence[Candidate[DraftT]],
     accepted: Mapping[ObjectRef, DraftT],
     new_ledger: Callable[[], Ledger[DraftT]],
@@ -93,7 +90,7 @@ def resolve_conflicts(
     return _Resolver(candidates, accepted, new_ledger).resolve()
 
 
-class _Resolver(Generic[DraftT]):
+class _Resolver[DraftT]:
     def __init__(
         self,
         candidates: Sequence[Candidate[DraftT]],
@@ -183,7 +180,7 @@ class _Resolver(Generic[DraftT]):
         )
 
 
-def _accepted_drafts_by_index(
+def _accepted_drafts_by_index[DraftT](
     candidates: Sequence[Candidate[DraftT]], accepted: Mapping[ObjectRef, DraftT]
 ) -> dict[int, DraftT]:
     """Map each object's index in `candidates` to its last valid version; skip repeated objects."""

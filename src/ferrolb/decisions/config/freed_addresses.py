@@ -59,7 +59,7 @@ def read_freed(state: Json, *, wall: datetime, now: float = 0.0) -> list[Freed]:
             continue
         try:
             age_s = (wall - datetime.fromisoformat(found[4])).total_seconds()
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             continue
         freed.append(Freed(ip=ip, service=ServiceKey(found[2], found[3]), at=now - max(age_s, 0)))
     return freed

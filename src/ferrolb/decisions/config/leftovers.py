@@ -9,7 +9,7 @@ while all pools are valid. Advertisements of both kinds follow this one rule.
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.advertisement_drafts import AdvertisementDraft
 from ferrolb.decisions.config.errors import Issue
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from ferrolb.decisions.config.extents import PoolRanges
     from ferrolb.decisions.config.pool_selection import PoolSelection
 
-_Advertisement = TypeVar("_Advertisement", AdvertisementDraft, BgpAdvertisement)
 
 _MAX_REPLACED: Final = 4
 """The most versions of one advertisement that are remembered for `ADVERTISEMENT_HOLD_S`."""
@@ -45,14 +44,14 @@ class Leftovers:
     listed: Mapping[PoolName, AddressRanges] = field(default_factory=dict)
     """The addresses of each invalid pool."""
 
-    def keep(
+    def keep[Advertisement: (AdvertisementDraft, BgpAdvertisement)](
         self,
-        written: _Advertisement,
-        before: _Advertisement,
+        written: Advertisement,
+        before: Advertisement,
         *,
         selection: PoolSelection,
         now: float,
-    ) -> tuple[_Advertisement, list[Issue]]:
+    ) -> tuple[Advertisement, list[Issue]]:
         """Return the version of a valid advertisement that applies, and an issue if it is another.
 
         `before` is its version in force so far. The file's new pool may arrive after the
@@ -85,9 +84,9 @@ class Leftovers:
         return version, [_kept_issue(kept, awaited=awaited)]
 
 
-def _remember(
-    before: _Advertisement, *, loses_pool: bool, now: float
-) -> tuple[tuple[_Advertisement, float], ...]:
+def _remember[Advertisement: (AdvertisementDraft, BgpAdvertisement)](
+    before: Advertisement, *, loses_pool: bool, now: float
+) -> tuple[tuple[Advertisement, float], ...]:
     """Return the replaced versions whose announcements are still held, the newest first."""
     held = [(version, until) for version, until in before.replaced if now < until]
     if loses_pool:

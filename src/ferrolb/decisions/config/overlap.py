@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right, insort
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ferrolb.model import IPNetwork
 
-Place: TypeAlias = tuple[int, int]
+type Place = tuple[int, int]
 """A prefix's position: the index of its pool, and its index within that pool."""
 
-PlacedPrefix: TypeAlias = "tuple[Place, IPNetwork]"
+type PlacedPrefix = tuple[Place, IPNetwork]
 
 
 class PrefixIndex:

@@ -81,5 +81,5 @@ def _password(raw: Json) -> str | None:
         return None
     try:
         return base64.b64decode(written, validate=True).decode()
-    except (binascii.Error, UnicodeDecodeError):
+    except binascii.Error, UnicodeDecodeError:
         return None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 from ferrolb.decisions.config.reading import label_map, object_name
 from ferrolb.decisions.config.references import LabelIndex
@@ -26,9 +26,6 @@ class SelectsPools(Protocol):
         """`spec.ipAddressPoolSelectors`."""
 
 
-_Advertisement = TypeVar("_Advertisement", bound=SelectsPools)
-
-
 class PoolSelection:
     """The names and labels of IPAddressPools, valid or not."""
 
@@ -42,9 +39,9 @@ class PoolSelection:
             return self.index.select(advertisement.pool_selectors).union(advertisement.pools)
         return frozenset(advertisement.pools) or self.index.names
 
-    def group(
-        self, advertisements: Sequence[_Advertisement]
-    ) -> dict[PoolName, tuple[_Advertisement, ...]]:
+    def group[Advertisement: SelectsPools](
+        self, advertisements: Sequence[Advertisement]
+    ) -> dict[PoolName, tuple[Advertisement, ...]]:
         """Return the advertisements of each pool that exists or is named, in their order.
 
         A frozen address belongs to a pool of which only the name is known.

@@ -5,9 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from itertools import accumulate
-from typing import TYPE_CHECKING, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, override
 
 from ferrolb.decisions.config.addresses import BadEntry, count_prefixes, parse_entry
 from ferrolb.decisions.config.aggregation import LENGTH_KEYS, MAX_LENGTH, aggregation_issues

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.errors import MAX_ERRORS_PER_OBJECT, Issue
 from ferrolb.decisions.config.names import explain_name
@@ -15,7 +15,6 @@ if TYPE_CHECKING:
 
     from ferrolb.model import LabelSelector
 
-_Name = TypeVar("_Name", bound=str)
 
 _INTERFACE: Final = re.compile(r"""[^\s/:,;"'*$<>{}\[\]]{1,15}""")
 """Matches a plausible Linux interface name.
@@ -24,20 +23,20 @@ It rejects characters that suggest a mistake, as in `"eth0"`, `eth0,eth1`, `eth*
 """
 
 
-class LabelIndex(Generic[_Name]):
+class LabelIndex[Name: str]:
     """An index of objects by label, for evaluating many label selectors quickly.
 
     A cluster with one BGPPeer per node can have thousands of selectors.
     """
 
-    def __init__(self, kind: str, labels: Mapping[_Name, Mapping[str, str]]) -> None:
+    def __init__(self, kind: str, labels: Mapping[Name, Mapping[str, str]]) -> None:
         self.names = frozenset(labels)
         self._kind = kind
         self._labels = labels
         self.used_keys: set[str] = set()
         """The label keys of all selectors that were passed to `select`."""
 
-    def select(self, selectors: Sequence[LabelSelector]) -> frozenset[_Name]:
+    def select(self, selectors: Sequence[LabelSelector]) -> frozenset[Name]:
         """Return the objects that match any of the selectors; all of them without selectors."""
         if not selectors:
             return self.names
@@ -59,8 +58,8 @@ class LabelIndex(Generic[_Name]):
         )
         return [Issue(f"spec.{field}", text)]
 
-    def _candidates(self, selector: LabelSelector) -> Collection[_Name]:
-        narrowed: list[Collection[_Name]] = [self.names]
+    def _candidates(self, selector: LabelSelector) -> Collection[Name]:
+        narrowed: list[Collection[Name]] = [self.names]
         for requirement in selector.requirements:
             if requirement.operator in (Operator.IN, Operator.EXISTS):
                 by_value = self._by_label.get(requirement.key, {})
@@ -69,9 +68,9 @@ class LabelIndex(Generic[_Name]):
         return min(narrowed, key=len)
 
     @cached_property
-    def _by_label(self) -> Mapping[str, Mapping[str, Sequence[_Name]]]:
+    def _by_label(self) -> Mapping[str, Mapping[str, Sequence[Name]]]:
         """The objects by key and value. One pass serves all selectors, whatever their keys."""
-        found: dict[str, dict[str, list[_Name]]] = {}
+        found: dict[str, dict[str, list[Name]]] = {}
         for name, own in self._labels.items():
             for key, value in own.items():
                 found.setdefault(key, {}).setdefault(value, []).append(name)

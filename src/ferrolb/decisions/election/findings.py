@@ -20,7 +20,7 @@ from __future__ import annotations
 from contextlib import suppress
 from ipaddress import ip_address
 from itertools import accumulate, pairwise
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.election.metadata import with_words, words
 from ferrolb.model import AddressRanges, Fault, FaultCause, FaultStage
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
 
     from ferrolb.model import IPAddress
 
-T = TypeVar("T")
 
 _DISTANCE_LIMIT: Final = 2**129
 """More than all IPv4 and IPv6 addresses together."""
@@ -88,7 +87,7 @@ def with_findings(metadata: bytes, findings: Findings) -> bytes:
 def read_findings(metadata: bytes) -> Findings:
     """Parse the findings in gossip metadata, skipping malformed words."""
 
-    def read(sign: bytes, parse: Callable[[str], T]) -> frozenset[T]:
+    def read[T](sign: bytes, parse: Callable[[str], T]) -> frozenset[T]:
         found = set()
         for word in words(metadata, sign):
             with suppress(ValueError):

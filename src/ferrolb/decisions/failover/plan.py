@@ -14,7 +14,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass
 from enum import Enum, auto
 from math import inf
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.election import digest, share_out
 
@@ -24,10 +24,10 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce import NodeVerdicts, Placing
     from ferrolb.model import IPAddress, NodeName
 
-    _Loads: TypeAlias = defaultdict[IPAddress | str, Counter[NodeName]]
+    type _Loads = defaultdict[IPAddress | str, Counter[NodeName]]
     """Address counts per node, for each Service (by first address) and each L2Advertisement."""
 
-    _Batch: TypeAlias = tuple[IPAddress | None, str, frozenset[NodeName]]
+    type _Batch = tuple[IPAddress | None, str, frozenset[NodeName]]
     """The Service, L2Advertisement and able nodes of addresses that are shared out together."""
 
 QUIET_S: Final = 0.005

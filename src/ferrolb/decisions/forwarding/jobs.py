@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from itertools import islice
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Hashable, Iterable
@@ -31,9 +31,9 @@ class HostQuery(NamedTuple):
     ip: IPAddress
 
 
-Query: TypeAlias = Syn | HostQuery
+type Query = Syn | HostQuery
 
-Job: TypeAlias = "Generator[list[Query], list[bool], None]"
+type Job = Generator[list[Query], list[bool]]
 """Yields its queries for a round, and then gets for each whether it was answered."""
 
 

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from math import inf
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
     from ferrolb.model import Endpoints, IPAddress, NodeName
 
-    _PodPort: TypeAlias = tuple[IPAddress, int]
+    type _PodPort = tuple[IPAddress, int]
 
 ARRIVAL_S: Final = 5.0
 """The longest wait for a node's `healthCheckNodePort`, which a firewall may block."""

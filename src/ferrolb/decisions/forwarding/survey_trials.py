@@ -6,9 +6,7 @@ Pod that the node reaches, so it needs a run of passes, unless its links are kno
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, override
 
 from ferrolb.decisions.forwarding.trials import FIRST_CONTROLS, SILENT, STEADY, Batch, Trial
 from ferrolb.protocols.syn import Reply

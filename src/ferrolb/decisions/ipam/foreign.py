@@ -4,16 +4,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import TYPE_CHECKING, Final, TypeAlias
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, override
 
 from ferrolb.model import IPAddress, NodeName, ServiceKey, quote
 
 if TYPE_CHECKING:
     from ferrolb.model import Port
 
-Owner: TypeAlias = ServiceKey | NodeName | IPAddress
+type Owner = ServiceKey | NodeName | IPAddress
 """The Service or Node that uses an address; an outside host is identified by the address."""
 
 
@@ -59,7 +57,7 @@ class ForeignUse:
     def __eq__(self, other: object) -> bool:
         """Compare as tuples, which skip a set of ports that both uses share.
 
-        Python 3.13's generated method would walk through that set, for each of a Service's IPs.
+        The generated method would walk through that set, for each of a Service's IPs.
         """
         if not isinstance(other, ForeignUse):
             return NotImplemented

@@ -6,7 +6,7 @@ import ipaddress
 from bisect import bisect_left, bisect_right, insort
 from itertools import accumulate
 from math import inf
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.ipam.runs import Runs
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.ipam.claim import Terms
     from ferrolb.model import IPAddress, IPNetwork, Port
 
-Avoids: TypeAlias = "Callable[[IPAddress], bool]"
+type Avoids = Callable[[IPAddress], bool]
 """A predicate that is true for the addresses to skip when searching a pool for a free one."""
 
 SATURATED: Final = 2**63 - 1

@@ -154,7 +154,7 @@ class InForce:
         }
         if not disputed:
             return
-        theirs = restore(disputed | self._saved_advertisements(saved), self._objects).bgp
+        theirs = restore({**disputed, **self._saved_advertisements(saved)}, self._objects).bgp
         routers = {peer.exit_name for peer in theirs.peers.values()} - bgp.own_routers
         advertisements = dict(bgp.advertisements)
         for ref in advertisements.keys() & theirs.advertisements.keys():

@@ -152,7 +152,7 @@ def _message(state: Json, condition_type: str) -> Json:
     messages = {condition.type: condition.message for condition in read_conditions(state)}
     try:
         message: Json = json.loads(messages.get(condition_type, "null"))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return message
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import ChainMap
 from dataclasses import replace
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions import config
 from ferrolb.decisions.last_valid.versions import Accepted, uid_of
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 
     from ferrolb.model import BfdProfile, BgpAdvertisement, BgpPeer, Json, JsonObject
 
-_Draft = TypeVar("_Draft")
 
 _REFERENCED: Final = (config.COMMUNITY_KIND, config.BFD_PROFILE_KIND)
 """The kinds that others refer to, and that are therefore read first."""
@@ -158,7 +157,7 @@ class _Reader:
             self._peers[ref] = peer
 
 
-def _draft_if_valid(read: tuple[_Draft, list[config.Issue]]) -> _Draft | None:
+def _draft_if_valid[Draft](read: tuple[Draft, list[config.Issue]]) -> Draft | None:
     draft, issues = read
     return None if issues else draft
 

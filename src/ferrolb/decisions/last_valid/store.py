@@ -73,7 +73,7 @@ def unpack(secret: Json) -> Saved:
     try:
         packed = base64.b64decode(text_at(secret, "data", _KEY))
         content = json.loads(zlib.decompressobj(_GZIP).decompress(packed, MAX_JSON_BYTES))
-    except (ValueError, RecursionError, zlib.error):
+    except ValueError, RecursionError, zlib.error:
         return Saved()
     versions, held = (
         {ref_of(version): object_at(version) for version in array_at(content, key)}

@@ -15,7 +15,7 @@ Beside `kind`, `metadata` and `spec`, a version may have:
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from ferrolb.decisions.config import (
     BFD_PROFILE_KIND,
@@ -30,8 +30,6 @@ if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Mapping
 
     from ferrolb.model import AddressRanges, BgpAdvertisement, Extent, Json, JsonArray, JsonObject
-
-_Version = TypeVar("_Version")
 
 
 class Revision(NamedTuple):
@@ -62,9 +60,9 @@ class Accepted:
     ) -> Accepted:
         """Return these versions completed by `other`, which wins for the objects in `replacing`."""
 
-        def merge(
-            own: Mapping[ObjectRef, _Version], new: Mapping[ObjectRef, _Version]
-        ) -> dict[ObjectRef, _Version]:
+        def merge[Version](
+            own: Mapping[ObjectRef, Version], new: Mapping[ObjectRef, Version]
+        ) -> dict[ObjectRef, Version]:
             both = {**new, **own} | {ref: new[ref] for ref in new if ref in replacing}
             return {ref: version for ref, version in both.items() if ref not in without}
 

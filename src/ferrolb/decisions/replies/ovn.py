@@ -33,7 +33,7 @@ def read_ovn_gateway(annotation: str) -> OvnFacts:
     """Parse a Node's `k8s.ovn.org/l3-gateway-config`; OpenShift's defaults fill what it lacks."""
     try:
         gateway = msgspec.json.decode(annotation, type=_Gateways).default
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         gateway = _Gateway()
     bridge, _, _ = gateway.interface_id.rpartition("_")
     return OvnFacts(bridge=bridge or _OPENSHIFT_BRIDGE, routes_via_host=gateway.mode == "local")

@@ -12,10 +12,9 @@ import zlib
 from contextlib import contextmanager
 from datetime import datetime
 from functools import partial
-from typing import IO, TYPE_CHECKING, Final
+from typing import IO, TYPE_CHECKING, Final, override
 
 import msgspec
-from typing_extensions import override
 
 from ferrolb.diagnostics.collect.source import CollectError
 from ferrolb.diagnostics.report import name_some

@@ -60,7 +60,7 @@ class ArchiveSource:
                     self._objects[name] = self._load(files, name)
                 except DamageError as error:
                     self._damage[name] = str(error)
-                except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+                except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
                     self._damage[name] = f"{name} in {archive.path} has a line that is no object"
         if archive.index.ferrolb.startswith(_WITHOUT_PORTS):
             slices = self._objects.get(file_of(ENDPOINT_SLICES), [])
@@ -117,5 +117,5 @@ def _is_selected(stored: _Stored, query: Query) -> bool:
         return True
     try:
         return query.selects(object_at(msgspec.json.decode(stored.text)))
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         return True  # its reader reports it as malformed

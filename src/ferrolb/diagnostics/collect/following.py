@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.collect.live import LiveSource
 from ferrolb.diagnostics.collect.reading import SnapshotReader
@@ -13,14 +13,12 @@ from ferrolb.diagnostics.collect.source import CollectError
 from ferrolb.diagnostics.report import Answer, Severity
 from ferrolb.platform.kube import half_to_full
 from ferrolb.platform.reconcile import Backoff
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Awaitable, Callable
 
     from ferrolb.platform.kube import ApiClient
 
-T = TypeVar("T")
 
 _SETTLE_S: Final = 1.0
 """The wait between a watch event and recomputing a command's output.
@@ -35,9 +33,9 @@ _RETRY: Final = Backoff(base_s=0.5, cap_s=15.0)
 """The backoff between attempts while lists or watches fail."""
 
 
-async def follow_answers(
+async def follow_answers[T](
     client: ApiClient, question: Callable[[SnapshotReader], Awaitable[T]], *, lb_namespace: str = ""
-) -> AsyncGenerator[T | Answer, None]:
+) -> AsyncGenerator[T | Answer]:
     """Rerun a command's `question` after each change in the cluster, and yield its answer.
 
     While the cluster cannot be read, the answer is "not known".
@@ -85,7 +83,7 @@ async def _wait_for_change(source: LiveSource, took_s: float) -> None:
     The pauses grow with the work, so that a large cluster does not keep a core busy.
     """
     with suppress(TimeoutError):
-        async with timeout(_AGE_S * max(took_s, 1)):
+        async with asyncio.timeout(_AGE_S * max(took_s, 1)):
             await source.changed.wait()
     await asyncio.sleep(max(_SETTLE_S, took_s))
 

@@ -10,7 +10,6 @@ import msgspec
 
 from ferrolb.diagnostics.collect.pod_logs import log_lines
 from ferrolb.platform.kube import ApiClient, ApiError
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -49,7 +48,7 @@ async def read_last_errors(client: ApiClient, pods: Iterable[ProgramPod]) -> dic
                         found[pod.name] = error
 
     with suppress(TimeoutError):
-        async with timeout(_PATIENCE_S):
+        async with asyncio.timeout(_PATIENCE_S):
             await asyncio.gather(*map(read, pods))
     return found
 
@@ -61,7 +60,7 @@ def error_in(line: str, *, has_ended: bool) -> str:
     """
     try:
         record = msgspec.json.decode(line, type=_Record)
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return line.strip() if has_ended and not line.startswith("{") else ""
     is_error = record.level == "error" or (record.level in {"warn", "warning"} and record.error)
     return ": ".join(filter(None, (record.msg, record.error))) if is_error else ""

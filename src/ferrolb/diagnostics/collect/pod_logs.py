@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final, Protocol
 from ferrolb.diagnostics.history import Log
 from ferrolb.diagnostics.report import name_some
 from ferrolb.platform.kube import PODS, ApiError, ForbiddenError, UnendedLineError
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Mapping
@@ -69,7 +68,7 @@ async def read_pod_logs(reader: SnapshotReader, client: ApiClient) -> tuple[list
             failures[pod.name] = failure
 
     try:
-        async with timeout(_TOTAL_S):
+        async with asyncio.timeout(_TOTAL_S):
             await asyncio.gather(*map(read, pods))
     except TimeoutError:
         pass  # `failures` names the unfinished logs
@@ -96,7 +95,7 @@ async def read_log(client: ApiClient, pod: ProgramPod, log: Lines, **params: str
     """Pass on each line of a container's log; return why not all could be read, or ""."""
     try:
         async with (
-            timeout(_SILENCE_S) as waiting,
+            asyncio.timeout(_SILENCE_S) as waiting,
             aclosing(log_lines(client, pod, params, silence_s=_SILENCE_S)) as lines,
         ):
             async for line in lines:
@@ -111,7 +110,7 @@ async def read_log(client: ApiClient, pod: ProgramPod, log: Lines, **params: str
 
 async def log_lines(
     client: ApiClient, pod: ProgramPod, params: Mapping[str, str], *, silence_s: float
-) -> AsyncGenerator[str, None]:
+) -> AsyncGenerator[str]:
     """Yield "" to signal that a Pod's log stream has opened, and then the log's lines.
 
     Raises:

@@ -6,7 +6,7 @@ import asyncio
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -48,7 +48,6 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import ProgramPod
     from ferrolb.model import JsonObject, Service
 
-T = TypeVar("T")
 
 _ALL: Final = Query()
 
@@ -451,14 +450,14 @@ class SnapshotReader:
                 refusals[service.key] = condition
         self._snapshot = replace(self._snapshot, services=services, refusals=refusals)
 
-    async def _search(
+    async def _search[T](
         self, resource: kube.Resource, query: Query, decode: Callable[[msgspec.Raw], T]
     ) -> list[T]:
         """List a kind in all namespaces; if that is forbidden, in the load balancer's own."""
         narrow = replace(query, namespace=self._lb_namespace or DEFAULT_NAMESPACE)
         return await self._read(resource, query, decode, fallback=narrow)
 
-    async def _read(
+    async def _read[T](
         self,
         resource: kube.Resource,
         query: Query,
@@ -475,7 +474,7 @@ class SnapshotReader:
             self._undefined.add(resource.kind)
         return self._decode(resource, listing, decode)
 
-    def _decode(
+    def _decode[T](
         self, resource: kube.Resource, listing: Listing, decode: Callable[[msgspec.Raw], T]
     ) -> list[T]:
         found = []

@@ -55,5 +55,5 @@ async def _ask_ip(*words: str) -> JsonObject:
         )
         output, _ = await process.communicate()
         return next(map(object_at, array_at(json.loads(output))), {})
-    except (OSError, ValueError, NotImplementedError):
+    except OSError, ValueError, NotImplementedError:
         return {}

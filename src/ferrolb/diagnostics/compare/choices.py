@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.compare.address_rules import (
     addresses_shown,
@@ -47,10 +47,7 @@ def address_difference(
     )
 
 
-K = TypeVar("K")
-
-
-class _Recent(Generic[K]):
+class _Recent[K]:
     """A set whose members expire after `TRANSITION_S`, the time MetalLB gets to see a change."""
 
     def __init__(self) -> None:

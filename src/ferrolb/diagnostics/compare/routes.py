@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     _ByPeer = Mapping[str, tuple[Route, ...]]
 
-FrrRoutes = dict[str, frozenset[str]]
+type FrrRoutes = dict[str, frozenset[str]]
 """What an FRRConfiguration advertises, by prefix: texts of the forms `ROUTER` and
 `ROUTER FIELD VALUE`."""
 

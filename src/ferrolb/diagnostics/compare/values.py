@@ -74,7 +74,7 @@ class Comparison:
         return Result.DOCUMENTED if self.rule else Result.UNEXPLAINED
 
 
-Compared = tuple[str, list[Comparison]]
+type Compared = tuple[str, list[Comparison]]
 """An object's name, and how MetalLB's decisions on it compare with ours; none if it is gone."""
 
 

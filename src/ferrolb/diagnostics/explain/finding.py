@@ -130,5 +130,5 @@ def age_s(snapshot: Snapshot, timestamp: str) -> float | None:
             if snapshot.now
             else None
         )
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return None

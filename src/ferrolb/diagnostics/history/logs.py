@@ -112,7 +112,7 @@ class Log:
         elif line.startswith('{"log":'):
             try:
                 docker = msgspec.json.decode(line, type=_DockerLine)
-            except (msgspec.DecodeError, RecursionError):
+            except msgspec.DecodeError, RecursionError:
                 return line
             stream, text, is_whole = docker.stream[:6], docker.log, docker.log.endswith("\n")
         else:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from ferrolb.decisions.config import read_conditions
 from ferrolb.diagnostics.snapshot import ProgramPod, Snapshot, find_installation, read_program_pod
@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 
     import msgspec
 
-T = TypeVar("T", bound=kube.ApiObject)
-V = TypeVar("V")
 
 _OUTDATED: Final = "a watch is down: the API server is unreachable or refuses it; see the log"
 
@@ -32,7 +30,7 @@ _DISPENSABLE: Final = (
 
 
 @dataclass(frozen=True, slots=True)
-class Extract(Generic[V]):
+class Extract[V]:
     """A Kubernetes object reduced, for caching, to its identifying metadata and one value."""
 
     metadata: kube.Identity
@@ -40,7 +38,7 @@ class Extract(Generic[V]):
 
 
 @dataclass(frozen=True, slots=True)
-class WatchedKind(Generic[T]):
+class WatchedKind[T: kube.ApiObject]:
     """A kind to watch, with its namespace, its decoder and the cache to fill."""
 
     resource: kube.Resource
@@ -76,7 +74,7 @@ class Cluster:
         self._depend_on(self._namespaces, self._selectable_labels)
         self._depend_on(self._pods, lambda pod: pod.value)
 
-    def add(
+    def add[T: kube.ApiObject](
         self,
         resource: kube.Resource,
         decode: Callable[[msgspec.Raw], T],
@@ -141,7 +139,9 @@ class Cluster:
     def _on_configuration(self, change: kube.Change[kube.RawObject]) -> None:
         self._is_changed |= kube.is_selected_anew(change)
 
-    def _depend_on(self, cache: kube.Cache[T], part: Callable[[T], object]) -> None:
+    def _depend_on[T: kube.ApiObject](
+        self, cache: kube.Cache[T], part: Callable[[T], object]
+    ) -> None:
         def on_change(change: kube.Change[T]) -> None:
             old, new = (
                 None if version is None else part(version) for version in (change.old, change.new)

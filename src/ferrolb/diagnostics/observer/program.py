@@ -25,7 +25,6 @@ from ferrolb.platform.runtime import (
     serve_http,
 )
 from ferrolb.platform.telemetry import get_logger, new_registry
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -151,7 +150,7 @@ class _Observer:
             group.create_task(reflector.run(), name=f"reflector {watch.resource.plural}")
         await kube.wait_for_lists(lists, self._health.done)
         with suppress(TimeoutError):  # the rounds report a watch that is still missing
-            async with timeout(self._client.settings.request_timeout_s):
+            async with asyncio.timeout(self._client.settings.request_timeout_s):
                 while self._unwatched_resources():
                     await self._client.next_watch()
         await self._compare()

@@ -39,7 +39,7 @@ def apply_object(live: JsonObject | None, written: JsonObject) -> JsonObject:
                 )
     try:
         last = json.loads(text_at(live, "metadata", "annotations", _LAST_APPLIED))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         last = None
     merged = _merge(
         live or {"metadata": {"creationTimestamp": _NEWEST}}, _writable_fields(last), wanted

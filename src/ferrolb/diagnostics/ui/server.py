@@ -25,7 +25,6 @@ from ferrolb.diagnostics.ui.rendering import render
 from ferrolb.diagnostics.ui.search import MAX_RESULTS, search
 from ferrolb.diagnostics.ui.views import VIEWS
 from ferrolb.platform.runtime import serve_http
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     import socket
@@ -81,7 +80,7 @@ class Server:
     async def _receive(self) -> None:
         try:
             data = await asyncio.to_thread(self._updates.recv_bytes)
-        except (EOFError, OSError):
+        except EOFError, OSError:
             self._ended.set()
         else:
             self._update = msgspec.msgpack.decode(data, type=Update)
@@ -118,7 +117,7 @@ class Server:
         try:
             self._questions.send(question)
             html: str = self._questions.recv()
-        except (EOFError, OSError):
+        except EOFError, OSError:
             return None
         return html
 
@@ -129,7 +128,7 @@ class Server:
         while not self._ended.is_set():
             yield f"data: {self._version}\n\n"
             with suppress(TimeoutError):
-                async with timeout(_TICK_S):
+                async with asyncio.timeout(_TICK_S):
                     await self._ended.wait()
 
 

@@ -12,7 +12,7 @@ from enum import StrEnum
 from ipaddress import IPv4Address, IPv6Address
 from itertools import groupby
 from operator import itemgetter
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.assign import uses_of_node, uses_of_service
 from ferrolb.decisions.config import read_used_addresses
@@ -31,7 +31,7 @@ MAX_CELLS: Final = 256
 _BUGGY: Final = "left out by avoidBuggyIPs"
 _EXCLUDED: Final = f"left out by {PoolRule.EXCLUDE}"
 
-_Span: TypeAlias = tuple[int, int, int]
+type _Span = tuple[int, int, int]
 """A range of addresses, as its IP version and its first and last address."""
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import (
     BGP_ADVERTISEMENT_KIND,
@@ -45,9 +45,8 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.ui.messages import Question
     from ferrolb.diagnostics.ui.overview import Overview
 
-T = TypeVar("T")
 
-_Values = dict[str, object]
+type _Values = dict[str, object]
 
 _ROWS: Final = 200
 _SESSION_ROWS: Final = 50
@@ -59,13 +58,13 @@ _FULLEST_POOLS_SHOWN: Final = 3
 
 
 @dataclass(frozen=True)
-class _Page(Generic[T]):
+class _Page[T]:
     rows: Sequence[T]
     number: int
     last: int
 
 
-def _page(rows: Sequence[T], question: Question, size: int = _ROWS) -> _Page[T]:
+def _page[T](rows: Sequence[T], question: Question, size: int = _ROWS) -> _Page[T]:
     last = max(-(-len(rows) // size), 1)
     number = min(max(question.page, 1), last)
     return _Page(rows[(number - 1) * size : number * size], number, last)

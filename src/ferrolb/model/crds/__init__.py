@@ -15,12 +15,11 @@ need a webhook.
 from __future__ import annotations
 
 from importlib.resources import files
-from typing import Final, TypeAlias, Union
+from typing import Final
 
 import yaml
 
-Json: TypeAlias = Union["JsonObject", list["Json"], str, int, float, bool, None]
-JsonObject: TypeAlias = dict[str, Json]
+from ferrolb.model.json import JsonObject
 
 _SUFFIX: Final = ".yaml"
 

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from heapq import heapify, heappop, heappush
-from typing import Final, Generic, TypeVar
-
-K = TypeVar("K")
+from typing import Final
 
 _SLACK: Final = 64
 """Stale heap entries tolerated beyond one per key; rebuilding for fewer does not pay."""
 
 
-class DueQueue(Generic[K]):
+class DueQueue[K]:
     """Hands keys out in the order of their times.
 
     Of those due at one time the lowest rank comes first, and within a rank the one set first.

@@ -10,7 +10,7 @@ import time
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.bfd.ports import ListenAddress, Ports
 from ferrolb.protocols.bfd import CONTROL_PORT, ECHO_PORT, your_discriminator_of
@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
     from ferrolb.platform.bfd.sockets import Route
 
-Sender: TypeAlias = "tuple[str, int] | tuple[str, int, int, int]"
+type Sender = tuple[str, int] | tuple[str, int, int, int]
 """The source of a packet, as the socket module gives it."""
 
-Handler: TypeAlias = "Callable[[bytes, Sender, int, float], None]"
+type Handler = Callable[[bytes, Sender, int, float], None]
 """Takes a UDP payload, its source, its TTL, and when it arrived."""
 
 MAX_ROUNDS: Final = 512

@@ -24,7 +24,6 @@ _SOURCE_PORTS: Final = range(49152, 65536)
 """The UDP source ports that BFD packets may use (RFC 5881 section 4)."""
 
 _CS6: Final = 0xC0
-_IP_RECVTTL: Final = 12
 _SO_TIMESTAMPNS: Final = 35
 _ETH_P_IP: Final = 0x0800
 _UDP_DESTINATION_PORT_AT: Final = 2
@@ -93,7 +92,7 @@ def open_listener(route: Route, port: int) -> socket.socket:
     """Bind a port exclusively: sharing it would take packets away from another BFD daemon."""
     with _open_socket(route.local, route.device) as udp:
         if route.local.version == 4:
-            udp.setsockopt(socket.IPPROTO_IP, _IP_RECVTTL, 1)
+            udp.setsockopt(socket.IPPROTO_IP, socket.IP_RECVTTL, 1)
         else:
             udp.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_RECVHOPLIMIT, 1)
         udp.setsockopt(socket.SOL_SOCKET, _SO_TIMESTAMPNS, 1)

@@ -242,7 +242,7 @@ def status_from(body: bytes) -> Status:
     """Decode a `Status`; if the body is something else, its beginning becomes the message."""
     try:
         return _STATUS.decode(body)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         text = body[:MAX_MESSAGE_CHARS].decode(errors="replace")
         return Status(message=" ".join(text.split()))
 

@@ -5,9 +5,7 @@ from __future__ import annotations
 import asyncio
 import errno
 from functools import partial
-from typing import TYPE_CHECKING
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, override
 
 from ferrolb.platform.net.address import socket_address
 from ferrolb.platform.net.bgp_socket import BgpSocketError, open_bgp_listener, sign

@@ -13,7 +13,6 @@ from ferrolb.platform.net.address import destination, socket_address
 from ferrolb.platform.net.streams import Streams
 from ferrolb.platform.net_errors import NetError
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.gossip import LeaveDone, SocketAddress, StreamId
 
 if TYPE_CHECKING:
@@ -178,7 +177,7 @@ class GossipDriver:
         self._membership.leave(now=monotonic())
         self.wake()
         with suppress(TimeoutError):
-            async with timeout(LEAVE_S):
+            async with asyncio.timeout(LEAVE_S):
                 await self._left.wait()
 
     def on_accepted(self, source: SocketAddress) -> StreamId | None:

@@ -97,7 +97,7 @@ class InterfaceMonitor:
                     return
         except BlockingIOError:
             pass
-        except (OSError, NetlinkError):  # ENOBUFS: the kernel had to leave something out
+        except OSError, NetlinkError:  # ENOBUFS: the kernel had to leave something out
             lost.set()
             return
         if not self._dumps_left:

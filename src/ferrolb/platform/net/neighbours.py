@@ -84,6 +84,6 @@ def addresses_of(mac: MacAddress) -> frozenset[IPAddress]:
                         return frozenset(found)
                     if isinstance(message, NeighbourMessage) and message.mac == mac:
                         found.add(message.address)
-    except (OSError, NetlinkError):
+    except OSError, NetlinkError:
         pass
     return frozenset(found)

@@ -16,7 +16,7 @@ def read_rp_filter(interface: str) -> int:
         return max(
             int((_SETTINGS / name / "rp_filter").read_bytes()) for name in ("all", interface)
         )
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return 0
 
 
@@ -24,7 +24,7 @@ def forwards_ipv4(interface: str) -> bool:
     """Return whether IPv4 forwarding is on for an interface; True if that is unreadable."""
     try:
         return int((_SETTINGS / interface / "forwarding").read_bytes()) != 0
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return True
 
 
@@ -34,7 +34,7 @@ def forwards_ipv6(interface: str) -> bool:
     try:
         is_on = int((_IPV6_SETTINGS / "all/forwarding").read_bytes()) != 0
         return is_on or (forced.exists() and int(forced.read_bytes()) != 0)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return True
 
 

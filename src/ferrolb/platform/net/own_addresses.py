@@ -31,7 +31,7 @@ def read_arp_ignore(interface: str) -> int:
         return max(
             int((_SETTINGS / name / "arp_ignore").read_text("ascii")) for name in ("all", interface)
         )
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return min(_ONLY_ITS_OWN)
 
 

@@ -7,8 +7,6 @@ import socket
 import struct
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.timeouts import timeout
-
 if TYPE_CHECKING:
     from ferrolb.model import IPAddress
 
@@ -19,10 +17,10 @@ _TIMEOUT_S: Final = 0.3
 _RESET_AT_CLOSE: Final = struct.pack("ii", 1, 0)
 
 _RECVERR: Final = {
-    socket.AF_INET: (socket.IPPROTO_IP, 11),
-    socket.AF_INET6: (socket.IPPROTO_IPV6, 25),
+    socket.AF_INET: (socket.IPPROTO_IP, socket.IP_RECVERR),
+    socket.AF_INET6: (socket.IPPROTO_IPV6, socket.IPV6_RECVERR),
 }
-"""The option that makes a socket keep the ICMP errors that it gets. Python has no name for it."""
+"""The option that makes a socket keep the ICMP errors that it gets."""
 
 
 async def is_listening(
@@ -44,7 +42,7 @@ async def is_listening(
             if needs_reset:
                 sock.setsockopt(*_RECVERR[family], 1)
             try:
-                async with timeout(limit_s):
+                async with asyncio.timeout(limit_s):
                     await asyncio.get_running_loop().sock_connect(sock, (str(ip), port))
             except ConnectionRefusedError:
                 return None if needs_reset and _has_icmp_error(sock) else False

@@ -5,8 +5,6 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.timeouts import timeout
-
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
@@ -54,7 +52,7 @@ class Rejoin:
             self._poked.clear()
             self._round()
             try:
-                async with timeout(self._interval_s):
+                async with asyncio.timeout(self._interval_s):
                     await self._poked.wait()
             except TimeoutError:
                 continue

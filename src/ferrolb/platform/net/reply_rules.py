@@ -19,7 +19,7 @@ from contextlib import suppress
 from functools import partial
 from ipaddress import ip_network
 from itertools import islice
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.replies import MAX_MARK_BITS, NextHop
 from ferrolb.platform.net import nftables as nft
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.replies import MarkMask, ReplyRoute
     from ferrolb.model import IPNetwork
 
-NumberedRoutes: TypeAlias = "Mapping[NextHop, tuple[int, ReplyRoute]]"
+type NumberedRoutes = Mapping[NextHop, tuple[int, ReplyRoute]]
 
 REPLY_TABLES: Final = range(747000, 747000 + 2**MAX_MARK_BITS)
 """The routing tables that belong to the speaker, by the number of their next hop."""

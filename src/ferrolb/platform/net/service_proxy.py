@@ -11,8 +11,6 @@ import re
 from contextlib import aclosing, closing
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.timeouts import timeout
-
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Set
 
@@ -47,7 +45,7 @@ async def find_proxy(hosts: Iterable[str]) -> str | None:
 async def health_at(host: str, port: int) -> bool | None:
     """Return whether a health port answers with 200; None if it does not answer soon."""
     try:
-        async with timeout(TIMEOUT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             return await _is_ok(host, port, "/healthz")
     except OSError:  # includes the time-out
         return None
@@ -59,7 +57,7 @@ async def is_proxy_alive(host: str, *, limit_s: float = TIMEOUT_S) -> bool | Non
     kube-proxy also fails `/healthz` while the autoscaler has tainted its Node, but not `/livez`.
     """
     try:
-        async with timeout(limit_s):
+        async with asyncio.timeout(limit_s):
             is_ok = await _is_ok(host, HEALTH_PORT, "/healthz")
             return bool(await _is_ok(host, HEALTH_PORT, "/livez")) if is_ok is False else is_ok
     except OSError:  # includes the time-out
@@ -84,7 +82,7 @@ async def is_proxy_healthy(
     unless neither the Node (`of_node`) nor the proxy has that version.
     """
     try:
-        async with timeout(ANSWER_S):
+        async with asyncio.timeout(ANSWER_S):
             if not await is_proxy_alive(host, limit_s=ANSWER_S):
                 return False
             return await _has_rules(host, used=used, of_node=of_node)
@@ -128,7 +126,7 @@ async def _connect(
     host: str, port: int
 ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter] | None:
     try:
-        async with timeout(TIMEOUT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             return await asyncio.open_connection(host, port)
     except OSError:
         return None

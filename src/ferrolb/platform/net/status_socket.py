@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.net_errors import NetError
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -101,7 +100,7 @@ async def _answer_one(listener: socket.socket, pieces: Callable[[], Iterable[byt
         client.settimeout(0)
         if not _is_trusted(client):
             return
-        async with timeout(ANSWER_S):
+        async with asyncio.timeout(ANSWER_S):
             for piece in pieces():
                 await loop.sock_sendall(client, piece)
                 await asyncio.sleep(0)

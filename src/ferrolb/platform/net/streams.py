@@ -6,9 +6,7 @@ import asyncio
 import fcntl
 import os
 import socket
-from typing import TYPE_CHECKING, Final, Protocol
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, Protocol, override
 
 from ferrolb.platform.net.address import socket_address
 

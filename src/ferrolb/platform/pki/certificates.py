@@ -252,7 +252,7 @@ def _load_pair(directory: Path | None, certificate_file: str, key_file: str) -> 
     try:
         certificate = x509.load_pem_x509_certificate((directory / certificate_file).read_bytes())
         key = serialization.load_pem_private_key((directory / key_file).read_bytes(), None)
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return None
     if not isinstance(key, ec.EllipticCurvePrivateKey):
         return None

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Final, TypeAlias
+from typing import Final
 
-Jitter: TypeAlias = Callable[[float], float]
+type Jitter = Callable[[float], float]
 """A function that randomly shortens a retry delay, so that clients do not retry in step."""
 
 _MAX_DOUBLINGS: Final = 60

@@ -11,7 +11,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from typing import TYPE_CHECKING, Final, Generic, NamedTuple, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.model import TokenBucket, cut_message
 from ferrolb.model.deadlines import DueQueue
@@ -53,10 +53,7 @@ REFRESH_GAP_S: Final = 0.5
 FORGET_AT_ONCE: Final = 64
 """So many deleted objects leave the caches together, because that reads all entries."""
 
-_Identity: TypeAlias = tuple[str, str, str, str, str]
-
-K = TypeVar("K", bound=Hashable)
-V = TypeVar("V")
+type _Identity = tuple[str, str, str, str, str]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -157,7 +154,7 @@ class _Hold:
     said_at: float
 
 
-class _Recent(Generic[K, V]):
+class _Recent[K: Hashable, V]:
     """A table of limited size that evicts the least recently used entry."""
 
     def __init__(self, limit: int) -> None:

@@ -10,11 +10,9 @@ from __future__ import annotations
 from collections import OrderedDict
 from collections.abc import Hashable
 from dataclasses import dataclass
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from ferrolb.platform.reconcile.backoff import Backoff
-
-K = TypeVar("K", bound=Hashable)
 
 PAUSES: Final = Backoff(base_s=0.5, cap_s=60.0)
 """The backoff for repeating a write that another program keeps undoing.
@@ -56,7 +54,7 @@ class _Write:
     repeats: int
 
 
-class Overwrites(Generic[K]):
+class Overwrites[K: Hashable]:
     """Remembers each object's last write, to back off if another program keeps undoing it.
 
     Call `wait_s` before a write, and `written` after one that succeeded.

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 from math import inf
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from ferrolb.model.deadlines import DueQueue, earliest
 from ferrolb.platform.reconcile.backoff import Backoff, Jitter
 from ferrolb.platform.reconcile.errors import ReconcileError
 from ferrolb.platform.reconcile.ranked import Rank, RankedKeys
-
-K = TypeVar("K", bound=Hashable)
 
 DEFAULT_BACKOFF: Final = Backoff(base_s=0.005, cap_s=30.0)
 """The delays before a failed key is retried.
@@ -40,7 +38,7 @@ takes milliseconds, but a key that hangs or keeps changing must not block the ot
 """
 
 
-class Queue(Generic[K]):
+class Queue[K: Hashable]:
     """A FIFO work queue of keys to reconcile, without duplicates, with delays and retries.
 
     A key that is added while a worker has it is handed out again only after that worker is done. If

@@ -4,14 +4,11 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable, Hashable
-from typing import Generic, TypeVar
 
-K = TypeVar("K", bound=Hashable)
-
-Rank = Callable[[K], int]
+type Rank[K: Hashable] = Callable[[K], int]
 
 
-class RankedKeys(Generic[K]):
+class RankedKeys[K: Hashable]:
     """A priority queue of unique keys. A key's rank is computed each time it is added."""
 
     def __init__(self, rank: Rank[K]) -> None:

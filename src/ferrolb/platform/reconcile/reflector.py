@@ -14,12 +14,10 @@ import math
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import Final, Generic, TypeAlias, TypeVar
+from typing import Final
 
 from ferrolb.platform.reconcile.backoff import Backoff, Jitter
 from ferrolb.platform.reconcile.errors import ReconcileError
-
-K = TypeVar("K", bound=Hashable)
 
 
 class State(Enum):
@@ -184,11 +182,11 @@ class Watch:
     """Whether no bookmarks are expected, so that silence until the time-out is no failure."""
 
 
-Request: TypeAlias = ListPage | Watch
+type Request = ListPage | Watch
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Page(Generic[K]):
+class Page[K: Hashable]:
     """One page of a list response: its objects' keys, resourceVersion and continue token."""
 
     keys: frozenset[K]
@@ -197,14 +195,14 @@ class Page(Generic[K]):
 
 
 @dataclass(frozen=True, slots=True)
-class ListComplete(Generic[K]):
+class ListComplete[K: Hashable]:
     """The result of a finished list request; `vanished` are cached objects' keys that it lacked."""
 
     resource_version: str
     vanished: frozenset[K] = field(default_factory=frozenset)
 
 
-class ReflectorState(Generic[K]):
+class ReflectorState[K: Hashable]:
     """Decides a reflector's next list or watch: call `request`, then report its outcome."""
 
     def __init__(

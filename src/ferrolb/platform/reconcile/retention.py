@@ -9,12 +9,9 @@ only afterwards. Speakers have no right to read definitions.
 from __future__ import annotations
 
 from collections.abc import Hashable, Mapping
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from ferrolb.model import LAST_DELETION_S, NEXT_DELETION_S, TAKEAWAY_DELAY_S
-
-K = TypeVar("K", bound=Hashable)
-V = TypeVar("V")
 
 CAUSE_S: Final = 10.0
 """Deletions at most this long before a 404 or 410 are attributed to the deletion of the CRD.
@@ -24,7 +21,7 @@ are gone.
 """
 
 
-class Retention(Generic[K, V]):
+class Retention[K: Hashable, V]:
     """Decides which objects deleted along with their CRD stay in effect. `now` is monotonic."""
 
     def __init__(self, *, delays: bool) -> None:

@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable
 
-T = TypeVar("T")
 
 PIECE: Final = 50
 """How many items `in_pieces` yields before other tasks may run: a few milliseconds of work."""
 
 
-async def in_pieces(items: Iterable[T]) -> AsyncIterator[T]:
+async def in_pieces[T](items: Iterable[T]) -> AsyncIterator[T]:
     """Yield a snapshot of the items, and let other tasks run after every `PIECE` of them."""
     for number, item in enumerate([*items]):
         if number and number % PIECE == 0:

@@ -12,15 +12,13 @@ import logging
 import ssl
 from email.utils import formatdate
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, override
 
-from typing_extensions import override
 from uvicorn.config import Config
 from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import Server
 
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     import socket
@@ -195,8 +193,7 @@ class _Connections:
         try:
             await self._wait_for_end(connection)
         finally:
-            with contextlib.suppress(AttributeError):  # Python 3.11.2, if it was closed twice
-                transport.abort()
+            transport.abort()
 
     async def _open_transport(
         self, connection: _Connection, client: socket.socket
@@ -226,6 +223,6 @@ class _Connections:
         while answered != connection.answered:
             answered = connection.answered
             with contextlib.suppress(TimeoutError):
-                async with timeout(self._patience_s):
+                async with asyncio.timeout(self._patience_s):
                     await connection.closed.wait()
                 return

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from itertools import chain
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform import clock
 from ferrolb.platform.runtime.log_budget import LogBudget
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from ferrolb.model import IPAddress, ServiceKey
 
-Fields: TypeAlias = dict[str, object]
+type Fields = dict[str, object]
 
 _VERSION: Final = 1
 """The format version of logged decisions; raised only if an older reader would misread them."""

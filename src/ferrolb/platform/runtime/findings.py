@@ -4,18 +4,17 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import ConfigError, ConfigRemark
 from ferrolb.platform import clock
-from ferrolb.platform.timeouts import timeout_at
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ferrolb.model import ObjectRef
 
-Finding: TypeAlias = ConfigError | ConfigRemark
+type Finding = ConfigError | ConfigRemark
 
 BATCH_S: Final = 0.5
 """Seconds from a configuration change until it is checked for faults; changes come in bursts."""
@@ -44,7 +43,7 @@ async def report_lasting(
         report([finding for finding in found if due[_key(finding)] <= now])
         deadline = min((at for at in due.values() if at > now), default=None)
         with suppress(TimeoutError):
-            async with timeout_at(deadline):
+            async with asyncio.timeout_at(deadline):
                 await changed.wait()
 
 

@@ -16,7 +16,6 @@ from ferrolb.platform.runtime.tls import (
     show_certificate,
 )
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     import socket
@@ -85,7 +84,7 @@ async def _show_self_signed(context: ssl.SSLContext, is_shown: asyncio.Event) ->
     except (OSError, RuntimeError) as error:  # also where no process or thread may be started
         get_logger().error("no certificate for metrics could be made", error=str(error))
         with suppress(TimeoutError):
-            async with timeout(_PAUSE_S):
+            async with asyncio.timeout(_PAUSE_S):
                 await is_shown.wait()
 
 

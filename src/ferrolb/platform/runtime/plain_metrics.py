@@ -6,13 +6,13 @@ flags and variables. Yet the first probes that port by plain HTTP, and the secon
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import dataclass
 from typing import Final
 
 from ferrolb.model import array_at, expects_plain_metrics
 from ferrolb.platform.kube import PODS, ApiClient, ApiError, parse_object
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 
 _PATIENCE_S: Final = 10.0
 """How long to wait for the Pod. MetalLB's liveness probe ends a program after 30 s of silence."""
@@ -32,7 +32,7 @@ class PlainMetrics:
     async def is_expected(self, client: ApiClient, port: int) -> bool:
         """Return whether the Pod expects plain HTTP on the metrics port."""
         try:
-            async with timeout(_PATIENCE_S):
+            async with asyncio.timeout(_PATIENCE_S):
                 pod = parse_object(await client.get(PODS.path(self.namespace, self.pod_name)))
         except (ApiError, TimeoutError) as error:
             get_logger().warning(

@@ -81,7 +81,7 @@ class PodSearch:
                 return _settings_of(await self._find(client))
         except ForbiddenError:
             get_logger().info("the Pod's annotations do not apply: the role may not read Pods")
-        except (ConfigError, NotFoundError):
+        except ConfigError, NotFoundError:
             pass  # the program itself reports both
         return PodSettings()
 

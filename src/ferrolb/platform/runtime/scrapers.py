@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.platform import clock
 from ferrolb.platform.kube import ApiError, ForbiddenError, may_get, review_token
 from ferrolb.platform.runtime.pages import Page
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from starlette.types import ASGIApp, Receive, Scope, Send
@@ -85,12 +84,12 @@ class ScrapersOnly:
             if verdict is not None and now < verdict.since + lasting_s:
                 return verdict.refusal
         try:
-            async with timeout(_PATIENCE_S), self._questions:
+            async with asyncio.timeout(_PATIENCE_S), self._questions:
                 refusal = await self._ask(token)
         except ForbiddenError as error:
             missing = "" if error.right is None else f": {error.right.verb} {error.right.resource}"
             return _unavailable_page(f"this program lacks a right{missing}")
-        except (ApiError, TimeoutError):
+        except ApiError, TimeoutError:
             verdict = self._allowed.get(key)
             if verdict is not None and now < verdict.since + _ALLOWED_IN_OUTAGE_S:
                 return None

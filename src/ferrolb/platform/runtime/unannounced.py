@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.announce import Unannounced, UnannouncedReason, WarningDelays, not_announced
 from ferrolb.model import ServiceKey
 from ferrolb.platform import clock
-from ferrolb.platform.timeouts import timeout, timeout_at
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -104,11 +103,11 @@ class UnannouncedWarner:
             deadline for deadline in (self._delays.next_deadline(), until) if deadline is not None
         )
         with suppress(TimeoutError):
-            async with timeout_at(min(deadlines, default=None)):
+            async with asyncio.timeout_at(min(deadlines, default=None)):
                 await self.has_work.wait()
         await asyncio.sleep(LOOK_DELAY_S)
         with suppress(TimeoutError):
-            async with timeout(PATIENCE_S):
+            async with asyncio.timeout(PATIENCE_S):
                 await self._turn.wait()
         self.has_work.clear()
 

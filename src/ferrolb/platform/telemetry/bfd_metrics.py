@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
     from ferrolb.platform.telemetry.metrics import Registry
 
-_Samples: TypeAlias = "Mapping[tuple[str, str], Mapping[str, int]]"
+type _Samples = Mapping[tuple[str, str], Mapping[str, int]]
 
 _SERIES: Final = (
     ("session_up", "gauge", "BFD session state (1 is up, 0 is down)"),

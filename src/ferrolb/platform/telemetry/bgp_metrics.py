@@ -5,7 +5,7 @@ Written by hand: several counters lack the `_total` that the client library woul
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.protocols.bgp import MessageType, Peer, State
 
@@ -23,7 +23,7 @@ def _received_counter(kind: MessageType) -> Callable[[Peer], int]:
     return lambda peer: peer.counters.received[kind]
 
 
-_Series: TypeAlias = "tuple[tuple[str, str, str, Callable[[Peer], int]], ...]"
+type _Series = tuple[tuple[str, str, str, Callable[[Peer], int]], ...]
 
 _SERIES: Final[_Series] = (
     (

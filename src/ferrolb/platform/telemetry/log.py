@@ -6,11 +6,10 @@ import json
 import logging
 import sys
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final, TextIO, TypeAlias, cast
+from typing import TYPE_CHECKING, Final, TextIO, cast, override
 
 import structlog
 from structlog.typing import FilteringBoundLogger
-from typing_extensions import override
 
 from ferrolb.platform.telemetry.output import be_patient
 
@@ -19,7 +18,7 @@ if TYPE_CHECKING:
 
     from structlog.typing import EventDict, WrappedLogger
 
-Logger: TypeAlias = FilteringBoundLogger
+type Logger = FilteringBoundLogger
 
 _NONE: Final = logging.CRITICAL
 LOG_LEVELS: Final[dict[str, int]] = {

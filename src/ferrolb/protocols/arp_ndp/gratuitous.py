@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.model.deadlines import DueQueue, earliest
 
@@ -35,7 +35,7 @@ _GOLDEN: Final = 0.6180339887498949
 """The golden ratio's fraction, which staggers the refreshes. Its multiples modulo 1 are spread
 evenly for any count, and a new address does not move the others' times."""
 
-Target: TypeAlias = tuple[int, bytes]
+type Target = tuple[int, bytes]
 """Where and what to announce: an interface's index and a packed IP address."""
 
 

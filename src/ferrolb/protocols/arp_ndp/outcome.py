@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 from ipaddress import IPv6Address
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from ferrolb.model import IPAddress, MacAddress
@@ -116,9 +116,9 @@ class Found:
     """The frame is only a reply, which a switch may have sent on the host's behalf."""
 
 
-Outcome: TypeAlias = Reply | Drop | Claimed | Found
+type Outcome = Reply | Drop | Claimed | Found
 
-Group: TypeAlias = tuple[int, IPv6Address]
+type Group = tuple[int, IPv6Address]
 """An NDP multicast membership: the interface's index and the solicited-node group."""
 
 

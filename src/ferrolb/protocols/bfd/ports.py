@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from math import inf
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 RESERVED_S: Final = 300.0
 """Seconds for which the speaker does not bind a BFD port after another program has used it.
@@ -17,10 +17,8 @@ REMOVAL_S: Final = 60.0
 If a BFD port is still in use after that, the program using it is assumed to stay on the node.
 """
 
-PortT = TypeVar("PortT")
 
-
-class PortHistory(Generic[PortT]):
+class PortHistory[PortT]:
     """Remembers which BFD UDP ports another program held recently, to leave them free for it."""
 
     def __init__(self) -> None:

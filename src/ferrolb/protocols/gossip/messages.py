@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 from ipaddress import IPv4Address, IPv6Address
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import IPAddress, NodeName
 from ferrolb.protocols.gossip.constants import (
@@ -157,13 +157,13 @@ class User:
     data: bytes
 
 
-Message: TypeAlias = Ping | IndirectPing | Ack | Nack | Suspect | Dead | Alive | User
+type Message = Ping | IndirectPing | Ack | Nack | Suspect | Dead | Alive | User
 """The messages that can arrive by UDP."""
 
-StreamMessage: TypeAlias = Ping | Ack | PushPull | RemoteError | User
+type StreamMessage = Ping | Ack | PushPull | RemoteError | User
 """The messages that can arrive by TCP."""
 
-_Fields: TypeAlias = Mapping[bytes, Scalar]
+type _Fields = Mapping[bytes, Scalar]
 
 
 def _names(*names: str) -> tuple[bytes, ...]:

@@ -6,7 +6,7 @@ accepts the newer types.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.protocols.gossip.constants import MAP_ITEMS_MAX, VALUE_DEPTH_MAX, DropReason
 from ferrolb.protocols.gossip.errors import MalformedError
@@ -14,7 +14,7 @@ from ferrolb.protocols.gossip.errors import MalformedError
 if TYPE_CHECKING:
     from ferrolb.protocols.codec import Reader
 
-Scalar: TypeAlias = int | bytes | bool | None
+type Scalar = int | bytes | bool | None
 """A decoded msgpack value. Floats, extensions, arrays and maps are skipped, and become None."""
 
 NIL: Final = b"\xc0"

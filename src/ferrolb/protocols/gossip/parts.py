@@ -7,18 +7,16 @@ is silent for a quarter of a second is suspected.
 from __future__ import annotations
 
 from collections.abc import Generator
-from typing import Final, TypeAlias, TypeVar
+from typing import Final
 
-T = TypeVar("T")
-
-Parts: TypeAlias = Generator[None, None, T]
+type Parts[T] = Generator[None, None, T]
 """A generator that yields between the steps of a long computation, and returns its result."""
 
 ENTRIES_A_PART: Final = 100
 """Members decoded, encoded or merged before yielding, which takes about 5 ms."""
 
 
-def finish(parts: Parts[T]) -> T:
+def finish[T](parts: Parts[T]) -> T:
     """Run a generator to its end, and return its result."""
     try:
         while True:

@@ -4,16 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import IntEnum, StrEnum
-from typing import TYPE_CHECKING, NamedTuple, NewType, Protocol, TypeAlias, TypeVar
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, NamedTuple, NewType, Protocol, override
 
 if TYPE_CHECKING:
     from collections.abc import MutableSequence, Sequence
 
     from ferrolb.model import IPAddress, NodeName
 
-_T = TypeVar("_T")
 
 StreamId = NewType("StreamId", int)
 """One connection, from its request or acceptance until either side closes it; never used again."""
@@ -64,10 +61,10 @@ class Random(Protocol):
     def randrange(self, stop: int, /) -> int:
         """Return an integer from 0 to `stop`, which is not included."""
 
-    def shuffle(self, x: MutableSequence[_T], /) -> None:
+    def shuffle[T](self, x: MutableSequence[T], /) -> None:
         """Shuffle a list in place."""
 
-    def sample(self, population: Sequence[_T], /, k: int) -> list[_T]:
+    def sample[T](self, population: Sequence[T], /, k: int) -> list[T]:
         """Return `k` distinct random elements."""
 
 
@@ -210,7 +207,7 @@ class ForeignKeysChanged:
     """`Membership.foreign_keys` has changed."""
 
 
-Event: TypeAlias = (
+type Event = (
     MemberJoined
     | MemberLeft
     | MemberUpdated

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from struct import Struct
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.protocols.codec import Reader
 from ferrolb.protocols.http2.constants import (
@@ -100,7 +100,7 @@ class Reset(NamedTuple):
     """Whether the server has not processed the request, so that it is safe to retry."""
 
 
-Event: TypeAlias = Answer | Data | End | Reset
+type Event = Answer | Data | End | Reset
 
 
 @dataclass(slots=True)

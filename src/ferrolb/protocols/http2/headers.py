@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final, TypeAlias, cast
+from typing import TYPE_CHECKING, Final, cast
 
 import hpack
 
@@ -12,7 +12,7 @@ from ferrolb.protocols.http2.errors import Http2Error
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-Header: TypeAlias = tuple[bytes, bytes]
+type Header = tuple[bytes, bytes]
 
 TABLE_BYTES: Final = 4096
 """The size of the dynamic table, unless the two ends agree on less (RFC 9113, 6.5.2)."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 import zlib
 from dataclasses import dataclass, replace
 from math import inf
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.model.deadlines import DueQueue
 from ferrolb.protocols.codec import WireError
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName
     from ferrolb.protocols.records.entries import Entry, Message
 
-    Key: TypeAlias = IPAddress | NodeName
+    type Key = IPAddress | NodeName
     """Of a record, its address; of facts, their node."""
 
 DIGEST_S: Final = 15.0

@@ -36,7 +36,7 @@ _MOVED_S: Final = 1.0
 """After a move, for every connection to be used some times."""
 _MAINTENANCE: Final = "ferrolb.io/maintenance"
 
-Say = Callable[[str], None]
+type Say = Callable[[str], None]
 
 
 def describe(up: Cluster, service: str, say: Say) -> None:

@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from ferrolb.sandbox.devserver.cluster import Cluster
     from ferrolb.sandbox.devserver.kinds.registry import ServedResource
 
-Handler = Callable[["Cluster", Call], Awaitable[Response]]
+type Handler = Callable[[Cluster, Call], Awaitable[Response]]
 
 HANDLERS: Final[dict[Verb, Handler]] = {
     Verb.GET: get_object,

@@ -6,10 +6,9 @@ import asyncio
 import contextlib
 import functools
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, override
 
 import uvicorn
-from typing_extensions import override
 
 from ferrolb.platform.pki import (
     Endpoint,

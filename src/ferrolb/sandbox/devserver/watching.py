@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 import msgspec
 
-from ferrolb.platform.timeouts import timeout_at
 from ferrolb.sandbox.devserver.responses.errors import gone
 from ferrolb.sandbox.devserver.store import Change, ExpiredError, ResourceId, Store, project
 
@@ -163,7 +162,7 @@ def expired_line(reason: str) -> bytes:
     return event_line("ERROR", _ENCODER.encode(gone(reason).refusal.status))
 
 
-async def stream(hub: Hub, request: WatchRequest) -> AsyncGenerator[bytes, None]:
+async def stream(hub: Hub, request: WatchRequest) -> AsyncGenerator[bytes]:
     """Send what a watcher asked for until it times out, the server stops, or it is cancelled."""
     loop = asyncio.get_running_loop()
     deadline = loop.time() + request.timeout_s
@@ -194,7 +193,7 @@ async def stream(hub: Hub, request: WatchRequest) -> AsyncGenerator[bytes, None]
 
 async def _wait(event: asyncio.Event, deadline: float) -> None:
     with contextlib.suppress(TimeoutError):
-        async with timeout_at(deadline):
+        async with asyncio.timeout_at(deadline):
             await event.wait()
 
 

@@ -6,10 +6,9 @@ import asyncio
 import contextlib
 import os
 import signal
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.runtime import StartupError
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Coroutine, Mapping, Sequence
@@ -30,8 +29,6 @@ _LOG_TAIL_BYTES: Final = 64 * 1024
 _ENTER: Final = 'echo $$ >&0 && exec "$0" "$@" </dev/null'
 """A child registers with the janitor before it becomes the program: from its first moment on there
 is none that the janitor neither knows nor waits for, since it holds the other end until then."""
-
-_T = TypeVar("_T")
 
 
 class ChildProcesses:
@@ -73,7 +70,7 @@ class ChildProcesses:
         self._members[name] = member
         self._ends[asyncio.ensure_future(member.wait())] = name
 
-    async def while_working(self, task: Coroutine[object, object, _T]) -> _T:
+    async def while_working[T](self, task: Coroutine[object, object, T]) -> T:
         """Run something that needs them all.
 
         Raises:
@@ -124,7 +121,7 @@ async def _end(member: asyncio.subprocess.Process) -> None:
     with contextlib.suppress(ProcessLookupError):
         member.send_signal(signal.SIGTERM)
     try:
-        async with timeout(STOP_S):
+        async with asyncio.timeout(STOP_S):
             await member.wait()
     except TimeoutError:
         with contextlib.suppress(ProcessLookupError):

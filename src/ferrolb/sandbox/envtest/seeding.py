@@ -10,17 +10,17 @@ from typing import TYPE_CHECKING, Final
 import httpx2
 
 from ferrolb.model import array_at, object_at
-from ferrolb.model.crds import JsonObject, load_crds
+from ferrolb.model.crds import load_crds
 from ferrolb.platform import clock
 from ferrolb.platform.kube import USER_AGENT, Access, new_transport
 from ferrolb.platform.runtime import StartupError
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox import START_S
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterator
 
+    from ferrolb.model.json import JsonObject
     from ferrolb.platform.pki import Endpoint
 
 REQUEST_S: Final = 10.0
@@ -163,7 +163,7 @@ async def starting(
     ) as http:
         steps = Steps(http, report_s=report_s)
         try:
-            async with timeout(within_s):
+            async with asyncio.timeout(within_s):
                 yield steps
         except TimeoutError as error:
             text = f"not ready within {within_s:.0f} s; the last answer: {steps.last_failure}"

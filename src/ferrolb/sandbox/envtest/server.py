@@ -178,7 +178,7 @@ def _kept_port(options: EnvtestOptions) -> int:
         return 0
     try:
         return int((options.data_dir / PORT_FILE).read_text(encoding="ascii"))
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return 0
 
 

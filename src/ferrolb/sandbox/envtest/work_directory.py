@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.runtime import StartupError
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.envtest import janitor
 
 if TYPE_CHECKING:
@@ -79,7 +78,7 @@ async def _watched_over(
         os.close(register)
         if process is not None:
             with contextlib.suppress(TimeoutError):
-                async with timeout(JANITOR_S):
+                async with asyncio.timeout(JANITOR_S):
                     await process.wait()
 
 

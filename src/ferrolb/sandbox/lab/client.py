@@ -36,7 +36,7 @@ _UP_S: Final = START_S + _ANSWER_S
 """Seconds for a starting lab to report its next step, or to say which program hangs."""
 _DOWN_S: Final = 15.0
 
-Progress = Callable[[str], None]
+type Progress = Callable[[str], None]
 
 
 class Lab:

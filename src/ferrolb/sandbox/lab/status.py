@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -10,8 +10,6 @@ from ferrolb.sandbox.lab.errors import LabError
 
 if TYPE_CHECKING:
     from ferrolb.model import JsonObject
-
-S = TypeVar("S", bound=msgspec.Struct)
 
 
 class ProgramStatus(msgspec.Struct, frozen=True, kw_only=True):
@@ -101,7 +99,7 @@ def to_json(value: msgspec.Struct) -> JsonObject:
     return content
 
 
-def from_json(content: object, kind: type[S]) -> S:
+def from_json[S: msgspec.Struct](content: object, kind: type[S]) -> S:
     """Read a value of this kind.
 
     Raises:

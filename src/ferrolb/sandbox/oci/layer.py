@@ -8,9 +8,7 @@ import io
 import stat
 import tarfile
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, override
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -11,7 +11,6 @@ import msgspec
 
 from ferrolb.platform.net import MAX_BFD_SESSIONS, BfdPath, BfdProcess, BfdStatus
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.bgp import Cease
 
 if TYPE_CHECKING:
@@ -122,7 +121,7 @@ class Bfd:
         while any(report.status.state != "AdminDown" for report in self._reports.values()):
             await self._next_reports()
         with suppress(TimeoutError):
-            async with timeout(ADMIN_DOWN_S):
+            async with asyncio.timeout(ADMIN_DOWN_S):
                 while self._reports:
                     await self._next_reports()
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 from collections import deque
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.config import SessionFailure
 from ferrolb.platform.net import ConnectFailed
@@ -21,7 +21,7 @@ from ferrolb.protocols.bgp import (
 if TYPE_CHECKING:
     from ferrolb.protocols.bgp import Session
 
-Failure: TypeAlias = SessionEnded | ConnectFailed | Unanswered
+type Failure = SessionEnded | ConnectFailed | Unanswered
 
 MAX_LOGGED: Final = 16
 """How many logged failure causes are remembered; a router may word each one differently."""

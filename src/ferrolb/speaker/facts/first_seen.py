@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-K = TypeVar("K")
-T = TypeVar("T")
 
-
-class FirstSeen(Generic[K, T]):
+class FirstSeen[K, T]:
     """Given a series of sets of keys, remembers since when each key has been in all of them."""
 
     def __init__(self) -> None:

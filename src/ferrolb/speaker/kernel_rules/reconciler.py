@@ -6,12 +6,11 @@ import asyncio
 import math
 import time
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform import clock
 from ferrolb.platform.net import NetlinkError
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -28,17 +27,15 @@ REST_TIMES: Final = 9
 MAX_REST_S: Final = 0.5
 """The longest such pause after an update of the rules."""
 
-_Rules = TypeVar("_Rules")
 
-
-class RuleReconciler(Generic[_Rules]):
+class RuleReconciler[Rules]:
     """Reconciles one feature's rules. They stay when the speaker ends, for the next one."""
 
     def __init__(
         self,
         purpose: str,
         *,
-        write: Callable[[_Rules], None],
+        write: Callable[[Rules], None],
         are_intact: Callable[[], bool],
         renew_s: float = math.inf,
         checks_in_thread: bool = False,
@@ -56,7 +53,7 @@ class RuleReconciler(Generic[_Rules]):
         self._valid_until: float | None = None
         self._is_due = asyncio.Event()
         self._has_warned = False
-        self.written: _Rules | None = None
+        self.written: Rules | None = None
         """What was last written with success."""
         self.error: OSError | NetlinkError | None = None
         """Why the last write has failed, if it has."""
@@ -70,7 +67,7 @@ class RuleReconciler(Generic[_Rules]):
         """Schedule an update, because the wanted rules may have changed."""
         self._is_due.set()
 
-    async def apply(self, wanted: _Rules) -> None:
+    async def apply(self, wanted: Rules) -> None:
         """Write the rules unless the kernel has them; a failure is stored in `error`."""
         now = clock.now()
         if wanted == self.written and self._valid_until is not None and now < self._valid_until:
@@ -105,7 +102,7 @@ class RuleReconciler(Generic[_Rules]):
     async def _watch(self) -> None:
         for _ in range(round(UPDATE_S / CHECK_S)):
             with suppress(TimeoutError):
-                async with timeout(CHECK_S):
+                async with asyncio.timeout(CHECK_S):
                     await self._is_due.wait()
             with suppress(OSError, NetlinkError):  # the next write reports it
                 if self.is_in_force and not await self._check():

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import address_claimed
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout_at
 from ferrolb.protocols.arp_ndp import ConflictWatch
 
 if TYPE_CHECKING:
@@ -116,7 +115,7 @@ class Conflicts:
             self.step(now=loop.time())
             await asyncio.sleep(PACE_S)
             with suppress(TimeoutError):
-                async with timeout_at(self._watch.next_deadline()):
+                async with asyncio.timeout_at(self._watch.next_deadline()):
                     await self._wakes.wait()
 
     def step(self, *, now: float) -> None:

@@ -17,7 +17,6 @@ from ferrolb.platform.kube import announced_service_from, subject_of
 from ferrolb.platform.net import answered_by_kernel, read_arp_ignore
 from ferrolb.platform.runtime import in_pieces
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -116,7 +115,7 @@ class Leftovers:
             await self.look()
             await asyncio.sleep(PACE_S)
             with suppress(TimeoutError):
-                async with timeout(LOOK_S - PACE_S):
+                async with asyncio.timeout(LOOK_S - PACE_S):
                     await self._changed.wait()
 
     async def look(self) -> None:

@@ -12,7 +12,6 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import same_subnet
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable
@@ -87,7 +86,7 @@ class TwinInterfaces:
                 self._report()
                 wait_s = REPORT_S if twins.pairs else inf
             with suppress(TimeoutError):
-                async with timeout(wait_s if wait_s < inf else None):
+                async with asyncio.timeout(wait_s if wait_s < inf else None):
                     await self._wakes.wait()
 
     def _wake(self) -> None:

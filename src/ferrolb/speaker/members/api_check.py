@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from ferrolb.platform.kube import NODES, ApiError, ListOptions
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from ferrolb.platform.kube import ApiClient
@@ -66,8 +65,8 @@ class ApiCheck:
     async def _is_reachable(self, *, after_s: float = 0.0) -> bool:
         await asyncio.sleep(after_s)
         try:
-            async with timeout(ANSWER_S):
+            async with asyncio.timeout(ANSWER_S):
                 await self._client.list_page(NODES.path(None), ListOptions(limit=1))
-        except (ApiError, TimeoutError):
+        except ApiError, TimeoutError:
             return False
         return True

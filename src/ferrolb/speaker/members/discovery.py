@@ -18,7 +18,6 @@ from ferrolb.platform.net import (
 from ferrolb.platform.reconcile import Backoff
 from ferrolb.platform.runtime import StartupError
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.gossip import (
     Membership,
     SocketAddress,
@@ -164,7 +163,7 @@ class Discovery:
         """Wait up to `JOIN_PATIENCE_S` to join the other speakers' gossip, if there are any."""
         if self._peers:
             try:
-                async with timeout(JOIN_PATIENCE_S):
+                async with asyncio.timeout(JOIN_PATIENCE_S):
                     await self.joined.wait()
             except TimeoutError:
                 self._log.warning("no other speaker has answered, going on", peers=len(self._peers))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.clock import now
 
@@ -11,13 +11,12 @@ if TYPE_CHECKING:
 
     from ferrolb.model import MacAddress
 
-T = TypeVar("T")
 
 MAX_KNOWN: Final = 256
 """MAC addresses remembered at a time: a host can make up any number."""
 
 
-class MacCache(Generic[T]):
+class MacCache[T]:
     """Caches a lookup by MAC address for up to `keep_s` seconds."""
 
     def __init__(self, look_up: Callable[[MacAddress], T], *, keep_s: float) -> None:

@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.timeouts import timeout
 from ferrolb.speaker.lifecycle import Input
 
 if TYPE_CHECKING:
@@ -86,7 +85,7 @@ class PartitionRecovery:
     async def _meets_again(self) -> bool:
         """Return whether another partition heals within `SETTLED_S`."""
         try:
-            async with timeout(SETTLED_S):
+            async with asyncio.timeout(SETTLED_S):
                 await self._has_met.wait()
         except TimeoutError:
             return False

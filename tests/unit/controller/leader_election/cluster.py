@@ -31,7 +31,6 @@ from ferrolb.platform.kube import (
     decode_service,
 )
 from ferrolb.platform.telemetry import ControllerMetrics, new_registry
-from ferrolb.platform.timeouts import timeout
 
 OWN = "metallb-system"
 LEASE = "ferrolb-controller"
@@ -72,7 +71,7 @@ def in_virtual_time(test):
         loop.set_task_factory(make_task)
         loop.set_exception_handler(lambda _, what: failures.append(what))
         _forbid_spinning(loop)
-        async with timeout(600):
+        async with asyncio.timeout(600):
             await test(*args, **kwargs)
         assert not failures, failures
 
@@ -350,7 +349,7 @@ class Replica:
     async def may_write(self):
         """Return whether a write would be sent now, or in a moment."""
         with suppress(ApiError, TimeoutError):
-            async with timeout(MOMENT_S):
+            async with asyncio.timeout(MOMENT_S):
                 return self.term is not None and await self.term.permit() is None
         return False
 

@@ -22,7 +22,7 @@ def connect(identity: Identity, *, trusting: Identity) -> None:
     server = new_server_context()
     show_certificate(server, identity.certificate, identity.key)
     client = ssl.create_default_context(cadata=trusting.authorities.decode())
-    client.verify_flags &= ~ssl.VERIFY_X509_STRICT  # as the API server, and Python before 3.13
+    client.verify_flags &= ~ssl.VERIFY_X509_STRICT  # as the API server
     shake_hands(client, server, name=NAME)
 
 

@@ -34,7 +34,7 @@ def test_graceful_restart_and_unnumbered_peers_are_served():
 FREE = "kubectl delete frrconfigurations.frrk8s.metallb.io -n metallb-system metallb-n1"
 
 
-def left(*neighbors: "JsonObject", **router: "Json") -> "JsonObject":
+def left(*neighbors: JsonObject, **router: Json) -> JsonObject:
     """Return what an earlier speaker wrote for frr-k8s."""
     routers: list[Json] = [{"asn": 64512, "neighbors": [*neighbors], **router}]
     return {
@@ -70,7 +70,7 @@ def test_what_frr_k8s_talks_to_is_read_whatever_the_object_looks_like():
     assert found == {("10.99.0.1", 179, "red"), ("eth1", 1179, "red")}
 
 
-def extras(text: str) -> "JsonObject":
+def extras(text: str) -> JsonObject:
     return {
         "metadata": {"namespace": "metallb-system", "name": "bgpextras"},
         "data": {"extras": text},

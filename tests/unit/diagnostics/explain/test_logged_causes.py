@@ -12,7 +12,6 @@ from tests.unit.diagnostics.explain.saved_objects import OURS, pod, waiting
 from ferrolb.diagnostics.collect import Explainer, SnapshotReader
 from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.model import ServiceKey
-from ferrolb.platform.timeouts import timeout
 
 pytestmark = pytest.mark.rule("ASK-1")
 
@@ -76,7 +75,7 @@ def test_the_last_error_replaces_a_guess(tmp_path, objects, lines, verdict):
     async def ask():
         survey = SnapshotReader(FileSource(tmp_path))
         survey.client = Logs(lines)
-        async with timeout(2):
+        async with asyncio.timeout(2):
             return await Explainer(survey).service(ServiceKey("default", "web"))
 
     assert verdict in run_virtual(ask()).verdict

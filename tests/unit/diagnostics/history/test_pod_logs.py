@@ -12,7 +12,6 @@ from tests.support.past import FAILOVER, line
 from ferrolb.diagnostics.collect import ApiSource, MoveFeed, SnapshotReader, read_pod_logs
 from ferrolb.diagnostics.history import Subject, explain_past, find_moves, parse_moment
 from ferrolb.platform.kube import Access, ApiClient, ForbiddenError
-from ferrolb.platform.timeouts import timeout
 
 pytestmark = pytest.mark.rule("PAST-1")
 
@@ -54,7 +53,7 @@ class Api(MemoryApi):
 def test_unreadable_logs_are_named_after_five_seconds_and_the_others_are_used():
     async def run():
         api = Api("dead", "forbidden", "restarted")
-        async with timeout(6):
+        async with asyncio.timeout(6):
             return find_moves(*await read_pod_logs(SnapshotReader(ApiSource(api)), api))
 
     moves = run_virtual(run())

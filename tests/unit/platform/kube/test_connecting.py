@@ -23,7 +23,6 @@ from ferrolb.platform.kube import (
 from ferrolb.platform.kube.api.connections import connect_http2, new_transport
 from ferrolb.platform.kube.login.client_tls import REREAD_S
 from ferrolb.platform.kube.login.credentials import TokenFileAuth
-from ferrolb.platform.timeouts import timeout
 
 pytestmark = pytest.mark.anyio
 
@@ -297,7 +296,7 @@ async def test_connection_given_up_during_the_tls_handshake_is_closed(connect):
         connecting = asyncio.create_task(connect(access))
         await has_begun.wait()
         connecting.cancel()
-        async with timeout(60.0):
+        async with asyncio.timeout(60.0):
             await is_closed.wait()
 
 

@@ -2,10 +2,10 @@
 
 import asyncio
 from collections.abc import AsyncIterator
+from typing import override
 
 import httpx2
 import pytest
-from typing_extensions import override
 
 from ferrolb.platform.kube.api.connection_pool import ConnectionPool
 

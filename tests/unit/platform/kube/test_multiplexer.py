@@ -26,7 +26,6 @@ from ferrolb.platform.kube.api.connections import connect_http2
 from ferrolb.platform.kube.api.shared_connection import SharedConnection
 from ferrolb.platform.kube.login.client_tls import client_context
 from ferrolb.platform.kube.login.kubeconfig import Cluster
-from ferrolb.platform.timeouts import timeout
 
 pytestmark = pytest.mark.anyio
 
@@ -101,7 +100,7 @@ async def watching(client, count, options=WATCH):
 
 
 async def until(is_reached):
-    async with timeout(TIMEOUT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         while True:
             if is_reached():
                 return

@@ -14,7 +14,6 @@ from ferrolb.platform.kube import (
     TooManyRequestsError,
     UnreachableError,
 )
-from ferrolb.platform.timeouts import timeout
 
 pytestmark = pytest.mark.anyio
 
@@ -51,7 +50,7 @@ class Passes:
             self.bell.set()
 
     async def until(self, is_reached):
-        async with timeout(5):
+        async with asyncio.timeout(5):
             while not is_reached():
                 self.bell.clear()
                 await self.bell.wait()

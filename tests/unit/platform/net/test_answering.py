@@ -6,9 +6,9 @@ import sys
 import threading
 import time
 from contextlib import asynccontextmanager
+from typing import override
 
 import pytest
-from typing_extensions import override
 
 from ferrolb.platform.net import AnsweringLoop
 from ferrolb.platform.net.answering import POLL_EVERY_S, STALL_S, FreezeDetector, answering_loop

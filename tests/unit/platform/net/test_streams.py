@@ -13,7 +13,6 @@ from pathlib import Path
 import pytest
 
 from ferrolb.platform.net.streams import HIGH_DESCRIPTOR, LINGERING_MAX, Streams
-from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.gossip import SocketAddress, StreamId, StreamRequest, StreamWrite
 
 LOCAL = SocketAddress(ip_address("127.0.0.1"), 0)
@@ -203,7 +202,7 @@ def test_only_a_fin_is_reported_as_one_and_no_descriptor_is_left(is_reset: bool)
 
     async def scene() -> None:
         before = high_descriptors()
-        async with serving() as (_, inputs, where), timeout(30):
+        async with serving() as (_, inputs, where), asyncio.timeout(30):
             with await deaf_client(where) as client:
                 while not inputs.accepted:
                     await turns()

@@ -25,7 +25,7 @@ class Reader:
         self._framer.max_bytes = 65535
         self.cable = Cable(node(**settings), router(), tamper=self._read)
 
-    def connect(self, *networks: str, attributes: PathAttributes = PLAIN) -> "Reader":
+    def connect(self, *networks: str, attributes: PathAttributes = PLAIN) -> Reader:
         announce(self.cable.node, *networks, attributes=attributes)
         self.cable.connect()
         self.updates.clear()

@@ -6,9 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from string import Formatter
-from typing import TYPE_CHECKING, TypeAlias, cast
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, cast, override
 
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.remedy import Remedy
@@ -38,7 +36,7 @@ class Kind(StrEnum):
     """A configuration object of any kind, named like `BGPPeer/router`."""
 
 
-Path: TypeAlias = "Mapping[Kind, Collection[str]]"
+type Path = Mapping[Kind, Collection[str]]
 """By kind, the names of the objects that a Service depends on, such as its pool and nodes."""
 
 
@@ -103,7 +101,7 @@ class Offer:
     otherwise: str | ByHand | ForNodes = ""
 
 
-Step: TypeAlias = str | ByHand | ForNodes | Look | Run | Offer
+type Step = str | ByHand | ForNodes | Look | Run | Offer
 """A step of a finding's remedy: a text of advice, an object to edit, or commands to run.
 
 In a text, the placeholder `{or}` becomes "or " after an earlier step, and is empty otherwise.

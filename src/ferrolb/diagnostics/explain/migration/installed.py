@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.explain.installers import (
     CHART_ANNOTATION,
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import ProgramPod, Snapshot
     from ferrolb.model import Json, JsonObject
 
-FlagParser: TypeAlias = Callable[[str, Sequence[str], Mapping[str, str]], tuple[str, list[str]]]
+type FlagParser = Callable[[str, Sequence[str], Mapping[str, str]], tuple[str, list[str]]]
 """A function that tries a container's flags on FerroLB's command-line parser.
 
 It takes program, arguments and variables, and returns the error, if any, and the ignored flags.

@@ -12,10 +12,9 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import AsyncExitStack
-from typing import TYPE_CHECKING, Self, cast
+from typing import TYPE_CHECKING, Self, cast, override
 
 import httpx2
-from typing_extensions import override
 
 from ferrolb.platform import clock
 

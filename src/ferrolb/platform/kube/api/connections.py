@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, override
 
 import httpx2
-from typing_extensions import override
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -16,7 +15,7 @@ if TYPE_CHECKING:
 
     from ferrolb.platform.kube.login.access import Access
 
-_OnEvent: TypeAlias = "Callable[[str, dict[str, Any]], Awaitable[None]]"
+type _OnEvent = Callable[[str, dict[str, Any]], Awaitable[None]]
 """The HTTP library's trace callback, which gets each step of a request."""
 
 _TCP_OPTIONS: Final = {

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import AsyncExitStack
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, override
 
 import httpx2
-from typing_extensions import override
 
 from ferrolb.platform import clock
 from ferrolb.platform.kube.api.shared_connection import RefusedError, SharedConnection

@@ -54,7 +54,7 @@ class OlderCrds:
         """Raise `NotFoundError` if the CRDs lack the resource, and `ApiError` in an outage."""
         try:
             is_defined = await self._is_defined(right.resource)
-        except (ForbiddenError, NotFoundError):
+        except ForbiddenError, NotFoundError:
             return
         if not is_defined:
             self.lacking[right.resource] = clock.now() + RECHECK_S

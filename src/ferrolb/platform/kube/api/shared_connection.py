@@ -7,14 +7,12 @@ when the server is gone. Errors are those of the HTTP library, as for every othe
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, override
 
 import httpcore2
 import httpx2
-from typing_extensions import override
 
 from ferrolb.platform import clock
-from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.codec import WireError
 from ferrolb.protocols.http2 import Answer, ClientConnection, Data, End, Event, Header, Reset
 
@@ -267,7 +265,7 @@ class _Body(httpx2.AsyncByteStream):
     async def _wait(self) -> None:
         self._data_ready.clear()
         try:
-            async with timeout(self._silence_s):
+            async with asyncio.timeout(self._silence_s):
                 await self._data_ready.wait()
         except TimeoutError as error:
             raise httpx2.ReadTimeout("silent") from error

@@ -8,10 +8,9 @@ from __future__ import annotations
 
 import sys
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, override
 
 import msgspec
-from typing_extensions import override
 
 from ferrolb.model import ADDRESSES_ANNOTATION, ServiceKey
 from ferrolb.platform.kube.decoding.objects import Identity

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import math
 import re
-from typing import Final, TypeAlias
+from typing import Final
 
-Scalar: TypeAlias = str | int | float | bool | None
+type Scalar = str | int | float | bool | None
 
 _WORDS: Final[dict[str, Scalar]] = {
     **dict.fromkeys(

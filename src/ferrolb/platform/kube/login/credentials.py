@@ -6,10 +6,9 @@ import asyncio
 import time
 from contextlib import contextmanager
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, override
 
 import httpx2
-from typing_extensions import override
 
 from ferrolb.platform.kube.decoding.yaml_documents import decode_text
 from ferrolb.platform.kube.errors import ConfigError, CredentialsError
@@ -42,9 +41,7 @@ class TokenAuth(httpx2.Auth):
         self._token = token
 
     @override
-    def auth_flow(
-        self, request: httpx2.Request
-    ) -> Generator[httpx2.Request, httpx2.Response, None]:
+    def auth_flow(self, request: httpx2.Request) -> Generator[httpx2.Request, httpx2.Response]:
         request.headers["authorization"] = _bearer(self._token)
         yield request
 
@@ -62,9 +59,7 @@ class TokenFileAuth(httpx2.Auth):
         self._due = 0.0
 
     @override
-    def auth_flow(
-        self, request: httpx2.Request
-    ) -> Generator[httpx2.Request, httpx2.Response, None]:
+    def auth_flow(self, request: httpx2.Request) -> Generator[httpx2.Request, httpx2.Response]:
         if not self._token or self._clock() >= self._due:
             self._read()
         refused = self._token

@@ -11,15 +11,13 @@ from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import TYPE_CHECKING, Annotated, Final, override
 
 import msgspec
-from typing_extensions import override
 
 from ferrolb.platform.kube.errors import ConfigError, CredentialsError
 from ferrolb.platform.kube.login.client_tls import Certificate, authority_pem
 from ferrolb.platform.kube.login.kubeconfig import EXEC_GROUP
-from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -140,7 +138,7 @@ class ExecPlugin:
             CredentialsError: it cannot be run, fails, or answers nothing of use.
         """
         try:
-            async with timeout(None if self._is_attended else RUN_S):
+            async with asyncio.timeout(None if self._is_attended else RUN_S):
                 with _restoring_terminal() if self._is_interactive else nullcontext():
                     output = await self._output()
         except TimeoutError:
@@ -187,7 +185,7 @@ class ExecPlugin:
     def _read(self, output: bytes) -> Credentials:
         try:
             answer = _ANSWER.decode(output)
-        except (msgspec.DecodeError, UnicodeDecodeError):
+        except msgspec.DecodeError, UnicodeDecodeError:
             # the error may quote what was printed
             raise self._error("answered no ExecCredential") from None
         if answer.apiVersion != self._version:

@@ -48,7 +48,7 @@ def _load_encrypted(context: ssl.SSLContext, *, chain: bytes, key: bytes) -> Non
         encrypted = serialization.load_pem_private_key(key, None).private_bytes(
             pem, serialization.PrivateFormat.PKCS8, serialization.BestAvailableEncryption(password)
         )
-    except (ValueError, TypeError, exceptions.UnsupportedAlgorithm, x509.InvalidVersion):
+    except ValueError, TypeError, exceptions.UnsupportedAlgorithm, x509.InvalidVersion:
         raise ssl.SSLError("no certificate with an unencrypted key") from None
     with tempfile.TemporaryDirectory(prefix="ferrolb-") as folder:
         path = Path(folder, "identity.pem")

@@ -9,7 +9,7 @@ from __future__ import annotations
 import errno
 import os
 from difflib import get_close_matches
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import msgspec
 
@@ -127,9 +127,6 @@ class Login(NamedTuple):
     entry: UserEntry | None = None
 
 
-_Entry = TypeVar("_Entry", Cluster, User, Context)
-
-
 class _Found(NamedTuple):
     """A cluster, user or context of a kubeconfig, and the file that defines it."""
 
@@ -215,9 +212,9 @@ def _login(found: dict[str, dict[str, _Found]], current: Json) -> Login:
     return Login(cluster, user, context.namespace or "", entry)
 
 
-def _entry(
-    found: dict[str, dict[str, _Found]], section: str, name: str, kind: type[_Entry]
-) -> tuple[_Entry, Path]:
+def _entry[Entry: (Cluster, User, Context)](
+    found: dict[str, dict[str, _Found]], section: str, name: str, kind: type[Entry]
+) -> tuple[Entry, Path]:
     label = f"{_SECTIONS[section]} {name!r}"
     if name not in found[section]:
         similar = get_close_matches(name, found[section], n=1)

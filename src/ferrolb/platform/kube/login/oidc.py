@@ -139,14 +139,14 @@ def _credentials(token: str) -> Credentials | None:
         _, payload, _ = token.split(".")
         claims = msgspec.json.decode(base64.urlsafe_b64decode(payload + "=="), type=_Claims)
         return Credentials(token=token, expires=datetime.fromtimestamp(claims.exp, UTC) - _EARLY)
-    except (ValueError, OverflowError, OSError, msgspec.DecodeError):
+    except ValueError, OverflowError, OSError, msgspec.DecodeError:
         return None
 
 
 def _content(response: httpx2.Response) -> Json:
     try:
         content: Json = msgspec.json.decode(response.content)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         return None
     return content
 
@@ -171,7 +171,7 @@ def _save(file: BinaryIO, user: str, tokens: Mapping[str, str]) -> None:
 
     The file is overwritten in place, which keeps its owner, its mode and links to it.
     """
-    document = yaml.compose(file.read(), yaml.SafeLoader)
+    document = yaml.compose(file.read(), yaml.SafeLoader) or yaml.ScalarNode(_TEXT, "")
     entry = next(
         (entry for entry in _child(document, "users").value if _child(entry, "name").value == user),
         None,

@@ -13,9 +13,7 @@ from collections.abc import Callable, Iterator, KeysView, Mapping, ValuesView
 from dataclasses import dataclass
 from enum import Enum, auto
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Generic, NamedTuple, Protocol, TypeVar
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, NamedTuple, Protocol, override
 
 if TYPE_CHECKING:
     from ferrolb.platform.kube.decoding.objects import Identity
@@ -40,9 +38,6 @@ class ApiObject(Protocol):
         """The object's name, namespace and resourceVersion."""
 
 
-T = TypeVar("T", bound=ApiObject)
-
-
 class Origin(Enum):
     """Whether a cache learned of a change from a list or watch, or from a write of ours."""
 
@@ -53,7 +48,7 @@ class Origin(Enum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Change(Generic[T]):
+class Change[T: ApiObject]:
     """A cached object was added (`old` is None), modified, or deleted (`new` is None).
 
     If the object can no longer be decoded, `old` and `new` are both its last decodable version.
@@ -65,7 +60,7 @@ class Change(Generic[T]):
     origin: Origin = Origin.SERVER
 
 
-Handler = Callable[[Change[T]], None]
+type Handler[T: ApiObject] = Callable[[Change[T]], None]
 
 
 def version_of(text: str) -> int:
@@ -78,7 +73,7 @@ def key_of(obj: ApiObject) -> ObjectKey:
     return ObjectKey(obj.metadata.namespace, obj.metadata.name)
 
 
-class Cache(Generic[T]):
+class Cache[T: ApiObject]:
     """One resource's objects by (namespace, name); calls subscribers synchronously on changes."""
 
     def __init__(self) -> None:

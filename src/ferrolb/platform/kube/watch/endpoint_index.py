@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from ferrolb.model import BadAddress, IPAddress, NodeName, parse_address
 from ferrolb.platform.kube.decoding.speaker_objects import endpoints_from
@@ -16,10 +16,8 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.decoding.speaker_objects import EndpointSliceObject
     from ferrolb.platform.kube.watch.cache import Change
 
-T = TypeVar("T", bound=ApiObject)
 
-
-class ServiceIndex(Generic[T]):
+class ServiceIndex[T: ApiObject]:
     """Groups objects by Service; `service_of` gives None for those that belong to none."""
 
     def __init__(self, service_of: Callable[[T], ServiceKey | None]) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ferrolb.platform.kube.errors import ConflictError
 from ferrolb.platform.kube.watch.cache import ApiObject, Cache
@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.api.client import ApiClient
     from ferrolb.platform.kube.resource import Resource
     from ferrolb.platform.telemetry import ClientMetrics
-
-T = TypeVar("T", bound=ApiObject)
 
 
 class Follower:
@@ -49,7 +47,7 @@ class Follower:
         self._observer = _Observer(metrics, on_return)
         self._running: dict[Cache[Any], tuple[asyncio.Task[None], Callable[[], None]]] = {}
 
-    def follow(
+    def follow[T: ApiObject](
         self,
         resource: Resource,
         cache: Cache[T],

@@ -5,15 +5,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Coroutine, Hashable
 from dataclasses import dataclass
-from typing import Any, Final, Generic, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from ferrolb.platform import clock
 from ferrolb.platform.kube.errors import ApiError, ConflictError, ForbiddenError, is_outage
 from ferrolb.platform.kube.jitter import half_to_full
 from ferrolb.platform.reconcile import Queue
 from ferrolb.platform.telemetry import Logger, get_logger
-
-K = TypeVar("K", bound=Hashable)
 
 DEFAULT_WORKERS: Final = 16
 """How many keys a work queue reconciles at once: enough writes to keep one API server busy."""
@@ -33,7 +31,7 @@ class RequeueAfter:
     delay_s: float
 
 
-Handle = Callable[[K], Coroutine[Any, Any, RequeueAfter | None]]
+type Handle[K: Hashable] = Callable[[K], Coroutine[Any, Any, RequeueAfter | None]]
 
 
 class QueueObserver(Protocol):
@@ -46,7 +44,7 @@ class QueueObserver(Protocol):
         """Note that the queue's handler has raised for a key, which will be retried."""
 
 
-class QueueDriver(Generic[K]):
+class QueueDriver[K: Hashable]:
     """Calls a handler for each queued key (a *pass*), up to `workers` at a time.
 
     A pass that raises is logged, counted and tried again with growing waits, whatever it raised:

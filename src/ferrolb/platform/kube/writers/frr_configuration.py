@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import format_duration
 from ferrolb.model import DynamicAsn
@@ -33,9 +33,8 @@ if TYPE_CHECKING:
     )
     from ferrolb.platform.kube.writers.frr_form import FrrForm
 
-_Key = TypeVar("_Key", int, str)
 
-_Routes: TypeAlias = "list[tuple[str, Route]]"
+type _Routes = list[tuple[str, Route]]
 """Routes, each with its prefix as text: a unique key, by which MetalLB sorts them."""
 
 HOSTNAME_LABEL: Final = "kubernetes.io/hostname"
@@ -222,11 +221,11 @@ def _to_advertise_field(peer: BgpPeer, routes: _Routes) -> JsonObject:
     return found
 
 
-def _group_prefixes(
-    routes: _Routes, keys_of: Callable[[Route], Iterable[_Key]]
-) -> dict[_Key, list[Json]]:
+def _group_prefixes[Key: (int, str)](
+    routes: _Routes, keys_of: Callable[[Route], Iterable[Key]]
+) -> dict[Key, list[Json]]:
     """Group the routes' prefixes by an attribute, such as community, that `keys_of` returns."""
-    found: dict[_Key, list[Json]] = {}
+    found: dict[Key, list[Json]] = {}
     for text, route in routes:
         for key in keys_of(route):
             found.setdefault(key, []).append(text)

@@ -120,7 +120,7 @@ class ServiceStatusWriter:
         try:
             answer = await request
             outcome = "ok"
-        except (NotFoundError, ConflictError):
+        except NotFoundError, ConflictError:
             outcome = "gone"
             return None
         finally:

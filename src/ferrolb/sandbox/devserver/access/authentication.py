@@ -60,7 +60,7 @@ class Unrecognized:
     why: str = ""
 
 
-Recognize = Callable[[str, Sequence[str]], Recognized | Unrecognized]
+type Recognize = Callable[[str, Sequence[str]], Recognized | Unrecognized]
 """Returns a token's user, if it is for one of some audiences; none are the server's own."""
 
 

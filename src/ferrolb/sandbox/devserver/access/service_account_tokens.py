@@ -13,7 +13,7 @@ import hashlib
 import re
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 from uuid import uuid4
 
 import msgspec
@@ -230,7 +230,7 @@ def load_or_make_key(directory: Path | None) -> ec.EllipticCurvePrivateKey:
 def _load_key(path: Path) -> ec.EllipticCurvePrivateKey | None:
     try:
         key = serialization.load_pem_private_key(path.read_bytes(), None)
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return None
     is_ours = isinstance(key, ec.EllipticCurvePrivateKey) and isinstance(key.curve, ec.SECP256R1)
     return key if is_ours and isinstance(key, ec.EllipticCurvePrivateKey) else None
@@ -290,11 +290,8 @@ def _decode_part(part: str) -> bytes | None:
     return content if _encode_part(content) == part else None
 
 
-S = TypeVar("S", bound=msgspec.Struct)
-
-
-def _decode(content: bytes, kind: type[S]) -> S | None:
+def _decode[S: msgspec.Struct](content: bytes, kind: type[S]) -> S | None:
     try:
         return msgspec.json.decode(content, type=kind)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         return None

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import Json, JsonObject, array_at, object_at
 from ferrolb.sandbox.devserver.apimachinery.ages import age
@@ -31,7 +31,7 @@ from ferrolb.sandbox.devserver.apimachinery.layout import (
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-Cells: TypeAlias = Callable[[JsonObject, datetime], list[Json]]
+type Cells = Callable[[JsonObject, datetime], list[Json]]
 
 
 @dataclass(frozen=True, slots=True)

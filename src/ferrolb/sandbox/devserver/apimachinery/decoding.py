@@ -39,7 +39,7 @@ def find_duplicate_fields(body: bytes) -> list[str]:
     """Return the paths of fields that a JSON text has more than once; none if it is not JSON."""
     try:
         document: Json = json.loads(body, object_pairs_hook=_pairs)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return []
     return sorted(set(_repeated(document, "")))
 
@@ -169,7 +169,7 @@ def _go_value(value: Json, schema: SchemaView) -> str:
 def _is_base64(value: str) -> bool:
     try:
         base64.b64decode(value, validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         return False
     return True
 

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, TypeAlias
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, override
 
 from ferrolb.sandbox.devserver.apimachinery.errors import SelectorError
 
@@ -19,7 +17,7 @@ _TERMS: Final = re.compile(r"(?:\\.|[^,\\]|\\$)+", re.DOTALL)
 _TERM: Final = re.compile(r"(?P<field>.*?)(?P<operator>!=|==|=)(?P<value>.*)", re.DOTALL)
 _UNESCAPE: Final = re.compile(r"\\(.?)|[,=]", re.DOTALL)
 
-_Path: TypeAlias = tuple[str, ...]
+type _Path = tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)

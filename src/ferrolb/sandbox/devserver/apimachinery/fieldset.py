@@ -7,7 +7,7 @@ list of maps, `v:<value>` an entry of a set. So a path can be compared and hashe
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import object_at, quote
 from ferrolb.sandbox.devserver.apimachinery.document import MAX_DEPTH
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
     from ferrolb.model import Json, JsonObject
 
-Path: TypeAlias = tuple[str, ...]
-FieldSet: TypeAlias = frozenset[Path]
+type Path = tuple[str, ...]
+type FieldSet = frozenset[Path]
 
 NO_FIELDS: Final[FieldSet] = frozenset()
 

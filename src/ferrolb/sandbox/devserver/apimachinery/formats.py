@@ -86,7 +86,7 @@ def _parses(parse: Callable[[str], object], text: str) -> bool:
 def _is_byte(text: str) -> bool:
     try:
         base64.b64decode(text, validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         return False
     return bool(text)
 

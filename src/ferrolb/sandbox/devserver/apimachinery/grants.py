@@ -7,7 +7,7 @@ its user, however many bindings there are.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import Json, JsonObject, object_at, quote
 from ferrolb.sandbox.devserver.apimachinery.rbac import (
@@ -29,10 +29,10 @@ RBAC_GROUP: Final = "rbac.authorization.k8s.io"
 _ROLE_KINDS: Final = ("ClusterRole", "Role")
 _BINDING_KINDS: Final = ("ClusterRoleBinding", "RoleBinding")
 
-_SubjectKey: TypeAlias = tuple[str, str, str]
+type _SubjectKey = tuple[str, str, str]
 """Namespace of the binding, `User` or `Group`, name; ServiceAccounts under their user name."""
 
-_Place: TypeAlias = tuple[str, str, str]
+type _Place = tuple[str, str, str]
 """Kind, namespace and name of an object."""
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import array_at
 from ferrolb.sandbox.devserver.apimachinery.document import equal_json
@@ -89,7 +89,7 @@ class _Filter:
         return any(_compare(value, self.operator, self.literal) for value in found)
 
 
-_Step: TypeAlias = _Field | _Index | _All | _Filter
+type _Step = _Field | _Index | _All | _Filter
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,7 +26,7 @@ def allowed_by_last_applied(current: JsonObject, api_version: str, schema: Schem
     """
     try:
         last: Json = json.loads(text_at(current, "metadata", "annotations", LAST_APPLIED))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return NO_FIELDS
     if not isinstance(last, dict) or last.get("apiVersion") != api_version:
         return NO_FIELDS

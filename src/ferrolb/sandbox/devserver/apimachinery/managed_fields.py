@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import Json, JsonObject, object_at, quote
 from ferrolb.sandbox.devserver.apimachinery.errors import ManagedFieldsError
@@ -55,7 +55,7 @@ class Ownership:
     time: str | None = None
 
 
-Managers: TypeAlias = dict[ManagerId, Ownership]
+type Managers = dict[ManagerId, Ownership]
 
 
 def manager_id(

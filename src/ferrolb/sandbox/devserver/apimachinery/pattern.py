@@ -30,7 +30,7 @@ def compile_pattern(text: str) -> re.Pattern[str] | None:
     """Return the compiled pattern, None where it is none (or uses what Python cannot do)."""
     try:
         return re.compile(_translate(text), re.ASCII)
-    except (re.error, OverflowError, RecursionError):
+    except re.error, OverflowError, RecursionError:
         return None
 
 

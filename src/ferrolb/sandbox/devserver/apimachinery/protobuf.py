@@ -11,7 +11,7 @@ import datetime
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final, TypeAlias
+from typing import Final
 
 from ferrolb.model import Json, JsonArray, JsonObject
 from ferrolb.sandbox.devserver.apimachinery.errors import ApiMachineryError
@@ -21,15 +21,15 @@ MAGIC: Final = b"k8s\x00"
 MAX_MESSAGE_DEPTH: Final = 40
 """Messages inside one another; a Deployment nests 12 deep. Each costs stack frames."""
 
-FieldTable: TypeAlias = Mapping[str, Sequence[Json]]
+type FieldTable = Mapping[str, Sequence[Json]]
 """Field number -> its JSON name (empty: its fields belong to the object around it), its type, and
 whether a zero value is a value (and not just what Go writes for a field that is not set)."""
 
-Tables: TypeAlias = Mapping[str, FieldTable]
+type Tables = Mapping[str, FieldTable]
 """Message -> its fields."""
 
 _VARINT, _FIXED64, _BYTES, _FIXED32 = 0, 1, 2, 5
-_Value: TypeAlias = int | bytes
+type _Value = int | bytes
 _ZERO_TIME: Final = -62135596800
 """Seconds of year 1, which is how Go writes a time that is not set."""
 

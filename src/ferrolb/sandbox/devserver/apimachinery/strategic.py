@@ -12,7 +12,7 @@ patch cannot distinguish TCP 53 from UDP 53 (server-side apply can).
 from __future__ import annotations
 
 from collections import deque
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.sandbox.devserver.apimachinery.document import copy_object
 from ferrolb.sandbox.devserver.apimachinery.errors import MalformedPatchError, PatchError
@@ -30,7 +30,7 @@ _ORDER: Final = "$setElementOrder/"
 _DELETE: Final = "$deleteFromPrimitiveList/"
 _DIRECTIVES: Final = (_PATCH, _RETAIN, _ORDER, _DELETE)
 
-_Token: TypeAlias = tuple[bool, str | int | float | None]
+type _Token = tuple[bool, str | int | float | None]
 """What identifies a list entry; the flag keeps `true` and 1 apart."""
 
 

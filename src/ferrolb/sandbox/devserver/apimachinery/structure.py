@@ -10,7 +10,7 @@ from collections import deque
 from dataclasses import dataclass, field
 from enum import Enum
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -45,7 +45,7 @@ class _Kind(Enum):
 
 _ABSENT: Final = _Absent.ABSENT
 _ENCODE: Final = msgspec.json.Encoder().encode
-_Value: TypeAlias = "Json | _Absent"
+type _Value = Json | _Absent
 
 _METADATA: Final[JsonObject] = {
     "type": "object",
@@ -227,7 +227,7 @@ class _Node:
     children: _Tree = field(default_factory=dict)
 
 
-_Tree: TypeAlias = dict[str, _Node]
+type _Tree = dict[str, _Node]
 
 
 def _remove(value: Json, tree: _Tree, schema: SchemaView | None) -> _Value:

@@ -7,7 +7,7 @@ have to be an API server's, and so have the rules for values that an update leav
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final, TypeAlias
+from typing import Final
 
 from ferrolb.model import Json, JsonArray, JsonObject, array_at, quote
 from ferrolb.sandbox.devserver.apimachinery.document import equal_json
@@ -28,7 +28,7 @@ from ferrolb.sandbox.devserver.apimachinery.schema_walk import (
     join_path,
 )
 
-Errors: TypeAlias = Iterator[FieldError]
+type Errors = Iterator[FieldError]
 
 
 NO_FIELD: Final = "<nil>"

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, override
 
 from ferrolb.model import array_at, object_at
 from ferrolb.sandbox.devserver.apimachinery import (

@@ -6,9 +6,7 @@ would need a worker here only for the delay. A client that forgets to wait fails
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, override
 
 from ferrolb.model import object_at
 from ferrolb.sandbox.devserver.definitions.custom_resources import storage_of, storage_version

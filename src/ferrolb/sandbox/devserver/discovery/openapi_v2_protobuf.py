@@ -12,7 +12,7 @@ from typing import Final
 
 from ferrolb.model import Json, JsonObject, object_at
 
-Write = Callable[[int, Json], bytes]
+type Write = Callable[[int, Json], bytes]
 """Encodes a value as a field of that number, its tag included."""
 
 _VARINT: Final = 0

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, override
 
-from typing_extensions import override
 from uvicorn.protocols.http.h11_impl import H11Protocol
 
 from ferrolb.sandbox.devserver.app import read_body
@@ -115,8 +113,7 @@ class Exchange:
 
     async def cut(self) -> None:
         """Close the connection as it is; return when it is closed."""
-        with suppress(AttributeError):  # Python 3.11.2, if the client has closed it already
-            self.request.scope["state"][CONNECTION].abort()
+        self.request.scope["state"][CONNECTION].abort()
         while (await self.request.receive())["type"] != "http.disconnect":
             pass
 

@@ -71,7 +71,7 @@ class Caller:
     is_administrator: bool
 
 
-Identify = Callable[[str | None], Caller | None]
+type Identify = Callable[[str | None], Caller | None]
 """Returns the user of an `Authorization` header; None: it is not valid."""
 
 

@@ -48,13 +48,13 @@ _UNKNOWN: Final = re.compile(r"Object contains unknown field `(.*)`")
 _MISSING: Final = re.compile(r"Object missing required field `(.*)`")
 _PLACE: Final = re.compile(r"(?s)(?P<what>.*?)(?: - at `(?:key in )?\$\.?(?P<path>.*)`)?")
 
-FaultVerb = Literal[
+type FaultVerb = Literal[
     "get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"
 ]
 """As roles spell them: server-side apply is `patch`."""
 
-_Text = Annotated[str, msgspec.Meta(max_length=MAX_TEXT)]
-_Seconds = Annotated[float, msgspec.Meta(gt=0, le=MAX_SECONDS)]
+type _Text = Annotated[str, msgspec.Meta(max_length=MAX_TEXT)]
+type _Seconds = Annotated[float, msgspec.Meta(gt=0, le=MAX_SECONDS)]
 
 
 class Delay(msgspec.Struct, frozen=True, tag="Delay", forbid_unknown_fields=True):
@@ -98,7 +98,7 @@ class WatchStall(msgspec.Struct, frozen=True, tag="WatchStall", forbid_unknown_f
     """None: until the rule is deleted."""
 
 
-Action = Delay | Cut | Refuse | WatchEnd | WatchError | WatchStall
+type Action = Delay | Cut | Refuse | WatchEnd | WatchError | WatchStall
 
 _WATCH_ONLY: Final = (WatchEnd, WatchError, WatchStall)
 

@@ -297,7 +297,7 @@ def accepted_patches(call: Call) -> list[str]:
     return [*formats, APPLY_PATCH]
 
 
-Patcher = Callable[[Call, JsonObject, Json], Json]
+type Patcher = Callable[[Call, JsonObject, Json], Json]
 
 
 def _strategic(call: Call, old: JsonObject, patch: Json) -> Json:

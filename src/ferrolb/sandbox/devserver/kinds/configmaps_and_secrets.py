@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import base64
 import binascii
-from typing import TYPE_CHECKING, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, override
 
 from ferrolb.model import object_at
 from ferrolb.sandbox.devserver.apimachinery import FieldError, json_error_text
@@ -134,7 +132,7 @@ def _is_base64(value: Json) -> bool:
         return False
     try:
         base64.b64decode(value, validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         return False
     return True
 

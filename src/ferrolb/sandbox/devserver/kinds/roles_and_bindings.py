@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, Final, override
 
 from ferrolb.model import object_at
 from ferrolb.sandbox.devserver.apimachinery import RBAC_GROUP, FieldError

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, override
 
 import msgspec
 import yaml
-from typing_extensions import override
 
 from ferrolb.sandbox.devserver.apimachinery import (
     ProtobufError,

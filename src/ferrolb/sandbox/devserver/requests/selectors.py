@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ferrolb.sandbox.devserver.apimachinery import FieldSelector
     from ferrolb.sandbox.devserver.requests.calls import Call
 
-Predicate = Callable[[JsonObject], bool]
+type Predicate = Callable[[JsonObject], bool]
 
 
 def predicate_of(call: Call) -> Predicate | None:

@@ -53,7 +53,7 @@ NODE_PORTS: Final = range(30000, 32768)
 MAX_ADDRESSES: Final = 65536
 """Addresses used of one network, from its first on: a larger one is not needed here."""
 
-Choose = Callable[[int], int]
+type Choose = Callable[[int], int]
 """Picks a number from 0 to below its argument, as `random.randrange` does."""
 
 

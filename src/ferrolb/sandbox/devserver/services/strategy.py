@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, override
 
 from ferrolb.sandbox.devserver.kinds.strategies import Prepared, Strategy
 from ferrolb.sandbox.devserver.responses.representations import copied

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-
-from typing_extensions import override
+from typing import override
 
 
 @dataclass(frozen=True, slots=True, order=True)

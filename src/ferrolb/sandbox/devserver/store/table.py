@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right, insort
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from ferrolb.sandbox.devserver.store.codec import decode
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ferrolb.model import JsonObject
     from ferrolb.sandbox.devserver.store.history import History
 
-Place: TypeAlias = tuple[str, str]
+type Place = tuple[str, str]
 """Namespace and name."""
 
 

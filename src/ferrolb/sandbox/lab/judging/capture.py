@@ -15,7 +15,6 @@ _SOL_PACKET: Final = 263
 _PACKET_STATISTICS: Final = 6
 _SO_ATTACH_FILTER: Final = 26
 _SO_TIMESTAMPNS: Final = 35
-_ETH_P_ALL: Final = 3
 _RECEIVE_BUFFER_BYTES: Final = 4 << 20
 """The most that an unprivileged process gets by default, 20,000 small frames or so."""
 
@@ -59,7 +58,7 @@ def open_capture(
         _attach(opened, (*_INCOMING, *(filters or _ARP_AND_ND)))
         opened.setsockopt(socket.SOL_SOCKET, _SO_TIMESTAMPNS, 1)
         opened.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, _RECEIVE_BUFFER_BYTES)
-        opened.bind((interface, _ETH_P_ALL))
+        opened.bind((interface, socket.ETH_P_ALL))
     except OSError:
         opened.close()
         raise

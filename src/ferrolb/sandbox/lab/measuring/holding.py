@@ -16,7 +16,6 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.lab.errors import LabError
 
 if TYPE_CHECKING:
@@ -74,19 +73,19 @@ def holding(
     held.broken, held.longest_pause_s = int(broken), float(pause)
 
 
-_Stream = tuple[asyncio.StreamReader, asyncio.StreamWriter]
+type _Stream = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
 async def _ask(stream: _Stream, requests: int = 1, *, answer_s: float = ANSWER_S) -> None:
     reader, writer = stream
-    async with timeout(answer_s):
+    async with asyncio.timeout(answer_s):
         writer.write(requests * _REQUEST)
         for _ in range(requests):
             await reader.readuntil(_END_OF_ANSWER)
 
 
 async def _open(address: str, turn: asyncio.Semaphore) -> _Stream:
-    async with turn, timeout(ANSWER_S):
+    async with turn, asyncio.timeout(ANSWER_S):
         stream = await asyncio.open_connection(address, 80)
         await _ask(stream)
     return stream
@@ -110,7 +109,7 @@ async def _talk(
             await _ask(stream, requests, answer_s=answer_s)
             longest = max(longest, time.monotonic() - began)
             await asyncio.sleep(0 if is_last else pause_s)
-    except (OSError, EOFError):
+    except OSError, EOFError:
         return None
     return longest
 

@@ -7,7 +7,7 @@ import random
 import sys
 import time
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import IPAddress, Json, JsonObject, MacAddress, NodeName
 from ferrolb.sandbox import START_S
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
     from ferrolb.sandbox.lab.judging.witness import Witness
     from ferrolb.sandbox.lab.status import LabStatus, NodeStatus
 
-T = TypeVar("T")
 
 SETTLE_S: Final = 1.5
 """A node that has answered alone for so long owns an address."""
@@ -234,7 +233,7 @@ class Stage:
         return {"violations": found, "judged_s": round(self.judge.judged_s(bounds), 1), **kept}
 
 
-def _await_some(look: Callable[[], T | None], within_s: float) -> T | None:
+def _await_some[T](look: Callable[[], T | None], within_s: float) -> T | None:
     """Look at what the witness has seen until there is something; None: there was nothing in time.
 
     The witness is another process, which is asked and does not call.

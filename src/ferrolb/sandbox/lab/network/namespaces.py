@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import ctypes
 import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.lab.errors import LabError
 from ferrolb.sandbox.lab.network.topology import (
     INTERFACE,
@@ -27,10 +25,6 @@ from ferrolb.sandbox.lab.status import Completed
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-T = TypeVar("T")
-
-_CLONE_NEWNET: Final = 0x40000000
-_libc: Final = ctypes.CDLL(None, use_errno=True)
 
 _NETNS: Final = Path("/run/netns")
 """Where `ip netns` keeps names; private to the lab, since its /run is."""
@@ -39,7 +33,7 @@ MAX_OUTPUT_BYTES: Final = 16 * 1024 * 1024
 """Of a command that a client asks for; more is cut off rather than kept in memory."""
 
 
-def inside(name: str, work: Callable[[], T]) -> T:
+def inside[T](name: str, work: Callable[[], T]) -> T:
     """Do `work`, which has to be short, in a namespace: sockets that it opens belong there.
 
     A thread of its own does it and ends: without root's rights there is no way back from a
@@ -51,9 +45,11 @@ def inside(name: str, work: Callable[[], T]) -> T:
 
     def enter() -> T:
         with (_NETNS / name).open("rb") as namespace:
-            if _libc.setns(namespace.fileno(), _CLONE_NEWNET):
-                number = ctypes.get_errno()
-                raise OSError(number, f"cannot enter namespace {name}: {os.strerror(number)}")
+            try:
+                os.setns(namespace, os.CLONE_NEWNET)
+            except OSError as error:
+                reason = f"cannot enter namespace {name}: {error.strerror}"
+                raise OSError(error.errno, reason) from error
         return work()
 
     with ThreadPoolExecutor(max_workers=1) as pool:
@@ -140,7 +136,7 @@ async def run(argv: Sequence[str], *, stdin: str = "", timeout_s: float = 30.0) 
         stderr=asyncio.subprocess.PIPE,
     )
     try:
-        async with timeout(timeout_s):
+        async with asyncio.timeout(timeout_s):
             stdout, stderr = await process.communicate(stdin.encode())
     except TimeoutError as error:
         raise LabError(f"{' '.join(argv)} did not end in {timeout_s:g} s") from error

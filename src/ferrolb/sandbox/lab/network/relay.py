@@ -13,7 +13,6 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.lab.network.namespaces import inside
 
 RELAY_HOST: Final = "127.0.0.1"
@@ -25,7 +24,7 @@ _MAX_CONNECTIONS: Final = 256
 _CHUNK_BYTES: Final = 64 * 1024
 _CONNECT_S: Final = 5.0
 
-_Stream = tuple[asyncio.StreamReader, asyncio.StreamWriter]
+type _Stream = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,11 +91,11 @@ class ApiRelay:
 
     async def _relay(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
-            async with timeout(_CONNECT_S):
+            async with asyncio.timeout(_CONNECT_S):
                 back, forth = await asyncio.open_connection(
                     self._upstream.host, self._upstream.port
                 )
-        except (OSError, TimeoutError):
+        except OSError, TimeoutError:
             return
         await splice((reader, writer), (back, forth), flowing=self._flowing)
 

@@ -7,7 +7,6 @@ import socket
 from ipaddress import ip_address
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.lab.network.namespaces import inside
 from ferrolb.sandbox.lab.network.relay import splice
 
@@ -40,10 +39,10 @@ class Egress:
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
-            async with timeout(_CONNECT_S):
+            async with asyncio.timeout(_CONNECT_S):
                 request = await reader.readuntil(b"\r\n\r\n")
                 other = await self._connect(request.split(maxsplit=2)[1].decode("ascii"))
-        except (OSError, TimeoutError, ValueError, IndexError, EOFError, asyncio.LimitOverrunError):
+        except OSError, TimeoutError, ValueError, IndexError, EOFError, asyncio.LimitOverrunError:
             writer.write(b"HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n")
             writer.close()
             return

@@ -6,7 +6,6 @@ import asyncio
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox import START_S
 from ferrolb.sandbox.lab.errors import LabError, RefusedError
 from ferrolb.sandbox.lab.network.namespaces import run
@@ -91,13 +90,13 @@ class RealNode:
         booted = self._disk / "booted"
         booted.unlink(missing_ok=True)
         await self._machine.start()
-        async with timeout(START_S):
+        async with asyncio.timeout(START_S):
             while not await asyncio.to_thread(booted.exists):
                 self._check(self._machine)
                 await asyncio.sleep(_POLL_S)
         self._write_pid()
         await self._runtime.start()
-        async with timeout(START_S):
+        async with asyncio.timeout(START_S):
             while (await self.run([*_CTR, "version"])).returncode:
                 self._check(self._runtime)
                 await asyncio.sleep(_POLL_S)

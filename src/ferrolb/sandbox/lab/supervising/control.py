@@ -20,7 +20,7 @@ SOCKET_NAME: Final = "control"
 MAX_LINE_BYTES: Final = 64 * 1024 * 1024
 """A request or an answer; the longest are the frames of a long observation."""
 
-Command = Callable[[JsonObject], Coroutine[Any, Any, JsonObject]]
+type Command = Callable[[JsonObject], Coroutine[Any, Any, JsonObject]]
 """Carries out one request. A `LabError` that it raises becomes the answer's error."""
 
 

@@ -67,7 +67,7 @@ class ControlServer:
             while line := await reader.readline():
                 writer.write(encode_line(await self._answer(line)))
                 await writer.drain()
-        except (ConnectionError, ValueError):
+        except ConnectionError, ValueError:
             pass  # the client is gone, or its line is longer than any request
         finally:
             self._writers.discard(writer)

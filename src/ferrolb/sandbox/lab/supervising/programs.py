@@ -10,7 +10,6 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox import START_S
 from ferrolb.sandbox.lab.errors import LabError
 from ferrolb.sandbox.lab.network.namespaces import exec_argv
@@ -106,7 +105,7 @@ class Program:
             LabError: it has ended, or takes too long.
         """
         try:
-            async with timeout(within_s):
+            async with asyncio.timeout(within_s):
                 while not await is_reached():
                     if not self.is_running:
                         raise LabError(f"{self.name} did not start:\n{self.last_words()}")
@@ -153,7 +152,7 @@ class Program:
         self._signal(number)
         self.thaw()  # to get the signal; after a kill there may be a child that cleans up
         try:
-            async with timeout(STOP_S):
+            async with asyncio.timeout(STOP_S):
                 await process.wait()
         except TimeoutError:
             process.kill()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 import msgspec
 
@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ferrolb.sandbox.lab.supervising.control import Command
     from ferrolb.sandbox.lab.supervising.faults import Faults
     from ferrolb.sandbox.lab.supervising.programs import Program
-
-S = TypeVar("S", bound=msgspec.Struct)
 
 
 class _Exec(msgspec.Struct):
@@ -193,7 +191,7 @@ class Requests:
         return ", ".join(node.name for node in self._topology.nodes)
 
 
-def _read(arguments: JsonObject, kind: type[S]) -> S:
+def _read[S: msgspec.Struct](arguments: JsonObject, kind: type[S]) -> S:
     try:
         return msgspec.convert(arguments, kind)
     except msgspec.ValidationError as error:

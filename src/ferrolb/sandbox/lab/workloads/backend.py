@@ -6,11 +6,8 @@ import asyncio
 import json
 import socket
 from ipaddress import ip_address
-from typing import TYPE_CHECKING, Final, cast
+from typing import TYPE_CHECKING, Final, cast, override
 
-from typing_extensions import override
-
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.lab.network.namespaces import inside
 
 if TYPE_CHECKING:
@@ -112,7 +109,7 @@ class Backend:
         body, connection = self.answer(writer.get_extra_info("peername")), "keep-alive"
         try:
             while connection == "keep-alive" and self._servers:
-                async with timeout(_REQUEST_S):
+                async with asyncio.timeout(_REQUEST_S):
                     request = await reader.readuntil(_SEPARATOR)
                     connection = "keep-alive" if b"keep-alive" in request else "close"
                     head = (
@@ -121,7 +118,7 @@ class Backend:
                     )
                     writer.write(head.encode() + body)
                     await writer.drain()
-        except (OSError, TimeoutError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
+        except OSError, TimeoutError, asyncio.IncompleteReadError, asyncio.LimitOverrunError:
             pass  # a client that does not speak HTTP, or has gone
         finally:
             writer.close()
@@ -134,7 +131,6 @@ class _Echo(asyncio.DatagramProtocol):
 
     @override
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        # not to be checked: before Python 3.12 the loop's own is no instance of the class
         self._transport = cast("asyncio.DatagramTransport", transport)
 
     @override

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ferrolb.platform.kube import (
     ENDPOINT_SLICES,
@@ -41,8 +41,6 @@ if TYPE_CHECKING:
     from ferrolb.sandbox.lab.status import PodStatus
     from ferrolb.sandbox.lab.supervising.programs import Program
 
-T = TypeVar("T", bound=ApiObject)
-
 
 class ClusterKeeper:
     """Kubelet of all nodes, and what else of a cluster does not run by itself.
@@ -79,7 +77,9 @@ class ClusterKeeper:
     async def start(self, group: asyncio.TaskGroup) -> None:
         """Start everything in `group`; return when the first lists are complete."""
 
-        def follow(resource: Resource, cache: Cache[T], decode: Callable[[msgspec.Raw], T]) -> None:
+        def follow[T: ApiObject](
+            resource: Resource, cache: Cache[T], decode: Callable[[msgspec.Raw], T]
+        ) -> None:
             reflector = Reflector(self._client, resource, cache, decode=decode)
             group.create_task(reflector.run(), name=f"reflector {resource.plural}")
 

@@ -9,7 +9,6 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.lab.network.namespaces import inside
 
 if TYPE_CHECKING:
@@ -41,7 +40,7 @@ class HealthPorts:
         self, port: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
         with closing(writer), suppress(OSError, EOFError, asyncio.LimitOverrunError):
-            async with timeout(5):
+            async with asyncio.timeout(5):
                 await reader.readuntil(b"\r\n\r\n")
             status = "200 OK" if self._is_ready.get(port) else "503 Service Unavailable"
             writer.write(f"HTTP/1.0 {status}\r\nContent-Length: 0\r\n\r\n".encode())

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import zlib
 from ipaddress import ip_address
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -28,7 +28,7 @@ class _Port(NamedTuple):
     protocol: str
 
 
-_Ports: TypeAlias = tuple[_Port, ...]
+type _Ports = tuple[_Port, ...]
 
 
 def is_selected(selector: Mapping[str, str] | None, labels: Mapping[str, str] | None) -> bool:

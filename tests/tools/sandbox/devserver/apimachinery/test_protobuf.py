@@ -50,7 +50,7 @@ def varint(value: int) -> bytes:
     return bytes([*out, value])
 
 
-def put(number: int, value: "int | bytes | str") -> bytes:
+def put(number: int, value: int | bytes | str) -> bytes:
     if isinstance(value, int):
         return varint(number << 3) + varint(value)
     data = value.encode() if isinstance(value, str) else value

@@ -171,15 +171,16 @@ class AllocatorAgainstReference(RuleBasedStateMachine):
         self.same(claim, self.allocator.allocate_from_pool(claim, PoolName(name)), expected)
 
     @rule(claim=claims)
-    def allocate_additional(self, claim: Claim) -> None:
+    def allocate_another(self, claim: Claim) -> None:
         held = self.reference.held.get(claim.key)
         if held is None or len(held[0]) != 1:
             return
         owner = self.reference.owner(held[0])
         assert owner is not None
         pool = self.reference.pools[owner]
-        extra = self.reference.first(claim, pool, 10 - held[0][0].version)
-        given_ = self.allocator.allocate_additional(claim)
+        version = 10 - held[0][0].version
+        extra = self.reference.first(claim, pool, version)
+        given_ = self.allocator.allocate_another(claim, version)
         both = () if extra is None else (*held[0], extra)
         is_given = bool(both) and self.reference.assign(claim, both)
         assert isinstance(given_, Assigned) is is_given

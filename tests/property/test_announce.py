@@ -18,8 +18,9 @@ from ferrolb.decisions.announce import (
     Withhold,
     WithholdReason,
     decide,
-    explain_unannounced,
+    find_unannounced,
 )
+from ferrolb.decisions.election import METALLB_RULES, Rules
 from ferrolb.model import EXCLUDE_LABEL, Endpoints, NodeName, Service
 
 NAMES = tuple(NodeName(f"node-{letter}") for letter in "abcde")
@@ -60,7 +61,8 @@ class Cluster:
             spec for spec in self.specs if selects(spec, "serviceSelectors", self.service.labels)
         ]
         is_shared = "metallb.io/allow-shared-ip" in self.service.annotations
-        if is_shared and not self.view.is_mixed and any(spec["serviceSelectors"] for spec in mine):
+        knows_selectors = Rules.SELECTORS in self.view.rules
+        if is_shared and knows_selectors and any(spec["serviceSelectors"] for spec in mine):
             return False
         if not any(selects(spec, "nodeSelectors", found.labels) for spec in mine):
             return False
@@ -113,7 +115,9 @@ def clusters(draw: st.DrawFn) -> Cluster:
     )
     return Cluster(
         specs=specs,
-        view=replace(made, members=members, is_mixed=draw(st.booleans())),
+        view=replace(
+            made, members=members, rules=draw(st.sampled_from([made.rules, METALLB_RULES]))
+        ),
         service=service,
         endpoints=Endpoints(bool(homes) or draw(st.booleans()), homes),
     )
@@ -160,14 +164,14 @@ def test_every_node_comes_to_the_same_verdict_on_every_node(cluster):
 @pytest.mark.rule("C-25")
 @given(clusters())
 def test_silence_is_explained_exactly_where_nobody_announces(cluster):
-    why = explain_unannounced(cluster.service, cluster.endpoints, cluster.view)
+    why = find_unannounced(cluster.service, cluster.endpoints, cluster.view)
     assert (why is None) == bool(cluster.leaders())
-    assert why is None or len(why.encode()) <= 1024
+    assert why is None or len(why.message.encode()) <= 1024
 
 
 @given(clusters())
 def test_beside_metallb_0_16_1_nothing_but_the_hash_decides(cluster):
-    older = replace(cluster, view=replace(cluster.view, is_mixed=True))
+    older = replace(cluster, view=replace(cluster.view, rules=METALLB_RULES))
     first = cluster.service.ingress[0].ip
     for one in older.decisions().values():
         order = one.verdict.order

@@ -5,8 +5,8 @@ from ipaddress import IPv4Address, IPv4Network
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ferrolb.decisions.announce import Advertise, RouteTable, merge_routes
-from ferrolb.model import BgpPeer, Community, PoolName, Route, ServiceKey
+from ferrolb.decisions.announce import RouteTable, routes_by_peer
+from ferrolb.model import BgpPeer, Community, Route, ServiceKey
 
 ROUTERS = ("one", "two")
 PEERS = [
@@ -39,10 +39,7 @@ def test_changes_add_up_to_what_is_told(
                 del known[router][prefix]
             else:
                 known[router][prefix] = route
-    whole = merge_routes(
-        (Advertise(addresses=(), pool=PoolName("pool"), routes=each) for each in now.values()),
-        PEERS,
-    )
+    whole = routes_by_peer(now.values(), PEERS)
     for name in ROUTERS:
         assert set(known[name].values()) == set(whole[name]) == set(table.routes_of(name))
     for number in now:

@@ -26,7 +26,7 @@ from ferrolb.speaker.options import SpeakerOptions
 from ferrolb.speaker.watches import Watches
 
 if TYPE_CHECKING:
-    from ferrolb.speaker.state import OwnState
+    from ferrolb.platform.kube import OwnState
 
 POOL = pool_object("pool", "10.20.30.0/24")
 NOBODY: frozenset[str] = frozenset()

@@ -9,7 +9,7 @@ from tests.support.builders import make_pool, make_service
 from tests.support.config_objects import pool_object
 from tests.support.routing import judge, parse_routing
 
-from ferrolb.decisions.announce import merge_routes
+from ferrolb.decisions.announce import routes_by_peer
 
 PAGE = Path(__file__).parents[4] / "docs" / "bgp.md"
 
@@ -29,7 +29,7 @@ def test_the_example_produces_the_listed_routes() -> None:
             str(one.local_pref or "-"),
             ",".join(map(str, one.communities)) or "-",
         ]
-        for peer, routes in merge_routes(decisions, bgp.peers).items()
+        for peer, routes in routes_by_peer((each.routes for each in decisions), bgp.peers).items()
         for one in routes
     ]
     assert sorted(rows) == [line.split() for line in table.splitlines()[1:]]

@@ -6,7 +6,7 @@ from tests.support.announcing import make_view as view
 from tests.support.builders import make_service
 from tests.support.routing import bgp_ad, parse_routing
 
-from ferrolb.decisions.announce import View, explain_unannounced, find_unannounced
+from ferrolb.decisions.announce import View, find_unannounced
 from ferrolb.decisions.config import BgpReach
 from ferrolb.model import AddressRanges, Endpoints, Extent, NodeName, PoolName
 
@@ -17,8 +17,13 @@ LABEL = "node.kubernetes.io/exclude-from-external-load-balancers"
 HINT = "(--ignore-exclude-lb on controller and speakers overrides it)"
 
 
+def message(service, endpoints, some: View) -> str | None:
+    found = find_unannounced(service, endpoints, some)
+    return None if found is None else found.message
+
+
 def why(some: View, service=SERVICE, endpoints=None) -> str | None:
-    text = explain_unannounced(service, endpoints, some)
+    text = message(service, endpoints, some)
     if text is None:
         return None
     assert text.startswith(PREFIX)
@@ -113,7 +118,7 @@ def test_endpoints_where_they_are_known():
 
 def test_many_nodes_are_counted_and_the_text_is_short():
     nodes = [make_node(NodeName(f"n{'ö' * 200}{n:03}"), out=True) for n in range(100)]
-    text = explain_unannounced(SERVICE, None, view(ad(), nodes=nodes))
+    text = message(SERVICE, None, view(ad(), nodes=nodes))
     assert text is not None
     assert text.endswith("...")
     assert len(text.encode()) <= 1024
@@ -123,7 +128,7 @@ def test_many_nodes_are_counted_and_the_text_is_short():
 
 def test_two_addresses_are_both_named():
     both = make_service(status=f"{A_WINS},2001:db8::1")
-    text = explain_unannounced(both, None, view())
+    text = message(both, None, view())
     assert text is not None
     assert text.startswith(f'no node may announce ["{A_WINS}" "2001:db8::1"]: ')
 

@@ -10,7 +10,7 @@ from ferrolb.decisions.announce import (
     NodeVerdicts,
     View,
     decide,
-    explain_unannounced,
+    find_unannounced,
     is_moved,
 )
 from ferrolb.decisions.announce.view import MAX_ELIGIBILITIES
@@ -107,7 +107,7 @@ def test_beside_metallb_0_16_1_a_shared_address_is_announced_whatever_selects_it
     other = ad(serviceSelectors=[match(app="y")])
     assert leader(view(choosy), shared) is None
     assert leader(view(choosy, mixed=True), shared) == B
-    assert explain_unannounced(shared, ends(A), view(choosy, mixed=True)) is None
+    assert find_unannounced(shared, ends(A), view(choosy, mixed=True)) is None
     assert leader(view(other, mixed=True), shared) is None
 
 

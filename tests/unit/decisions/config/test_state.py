@@ -14,12 +14,10 @@ from ferrolb.decisions.config import (
     ConfigurationStatus,
     configuration_status,
     field_condition,
-    handler_condition,
     parse_advertisements,
     pool_condition,
     read_conditions,
     speaker_condition,
-    unknown_condition,
 )
 from ferrolb.model import Json, ObjectRef
 
@@ -95,19 +93,6 @@ def test_messages_fit_the_schema(length) -> None:
 
 def test_a_single_endless_message_fits_the_schema() -> None:
     assert len(pool_condition([error("x" * 40_000), error("y")]).message) == 32_768
-    assert len(unknown_condition("t", "x" * 40_000).message) == 32_768
-
-
-def test_failures_of_another_kind() -> None:
-    assert handler_condition("poolReconcilerValid") == Condition(
-        type="poolReconcilerValid",
-        is_true=False,
-        reason="ConfigurationError",
-        message="configuration error: general handler sync state error",
-    )
-    assert unknown_condition("poolReconcilerValid", "no answer") == Condition(
-        type="poolReconcilerValid", is_true=False, reason="UnknownError", message="no answer"
-    )
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,6 @@ from ferrolb.decisions.connections.offers import read_offer
 from ferrolb.decisions.election import (
     DRAINS,
     MARK,
-    MARK_WATCHING,
     PROTOCOL,
     Findings,
     Report,
@@ -14,7 +13,6 @@ from ferrolb.decisions.election import (
     completed,
     fitness_of,
     is_shortened,
-    is_watching,
     knows_preferences,
     lost_interfaces,
     protocol_of,
@@ -22,10 +20,9 @@ from ferrolb.decisions.election import (
     rules_of,
     shortened,
     with_report,
-    without_interfaces,
     working_sessions,
 )
-from ferrolb.decisions.election.metadata import with_sessions
+from ferrolb.decisions.election.metadata import with_lost, with_sessions
 
 SESSIONS = {f"{number:08x}" for number in range(100)}
 
@@ -42,29 +39,27 @@ def test_whoever_says_nothing_or_something_else_does_not(mark):
     assert not knows_preferences(mark)
 
 
-@pytest.mark.parametrize("mark", [MARK, MARK_WATCHING])
-def test_a_mark_names_lost_interfaces_and_says_all_else_as_before(mark):
-    told = without_interfaces(mark, {"eth1", "br-lan.10"})
+def test_a_mark_names_lost_interfaces_and_says_all_else_as_before():
+    told = with_lost(MARK, {"eth1", "br-lan.10"})
     assert lost_interfaces(told) == {"eth1", "br-lan.10"}
-    assert (knows_preferences(told), is_watching(told)) == (True, is_watching(mark))
-    assert lost_interfaces(mark) == lost_interfaces(b"other -eth1") == frozenset()
+    assert knows_preferences(told)
+    assert lost_interfaces(MARK) == lost_interfaces(b"other -eth1") == frozenset()
 
 
 def test_a_mark_with_too_many_interfaces_names_what_finds_room():
-    told = without_interfaces(MARK, {f"eth{number:012}" for number in range(100)})
+    told = shortened(with_lost(MARK, {f"eth{number:012}" for number in range(100)}))
     assert len(told) <= 512
     assert len(lost_interfaces(told)) == 29
 
 
 def test_sessions_and_lost_interfaces_share_a_mark_that_stays_within_the_limit() -> None:
-    base = without_interfaces(MARK_WATCHING + DRAINS, {"eth1"})
+    base = with_lost(MARK + DRAINS, {"eth1"})
     assert working_sessions(with_sessions(base, {"0a", "0b"})) == {"0a", "0b"}
     full = shortened(with_sessions(base, SESSIONS))
     assert len(full) <= 512
     assert lost_interfaces(full) == {"eth1"}
-    assert is_watching(full)
     assert Rules.DRAINING in rules_of(full)
-    for older in (b"", MARK, MARK_WATCHING, b"ferrolb/2 -drain"):
+    for older in (b"", MARK, b"ferrolb/2 -drain"):
         assert Rules.DRAINING not in rules_of(older)
 
 

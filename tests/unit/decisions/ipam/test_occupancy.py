@@ -141,10 +141,10 @@ def test_address_outside_every_pool_can_be_kept_and_is_closed():
     a = Allocator()
     a.set_pools(PoolSet(invalid=frozenset({PoolName("p")})))
     assert a.is_uncovered([IP])
-    assert a.hold(claim("a"), [IP]) is None
-    assert isinstance(a.hold(claim("b"), [IP]), Refused)
+    assert a.hold_frozen(claim("a"), [IP]) is None
+    assert isinstance(a.hold_frozen(claim("b"), [IP]), Refused)
     assert a.allocations[KEY_A].pool is None
-    refused = a.allocate_additional(claim("a"))
+    refused = a.allocate_another(claim("a"), 6)
     assert isinstance(refused, Refused)
     assert refused.text == '"10.0.0.5" is not allowed in config'
     half_bad = make_pools(make_pool("q", "10.1.0.0/24"), invalid=["p"])

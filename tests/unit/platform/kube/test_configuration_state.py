@@ -9,7 +9,7 @@ import pytest
 import structlog
 from tests.fakes.object_api import ObjectApi, Refusal, Seen, serve_objects
 
-from ferrolb.decisions.config import Condition, unknown_condition
+from ferrolb.decisions.config import Condition
 from ferrolb.platform.kube import ApiClient, ConfigurationState, ServerError, StateIdentity
 
 pytestmark = pytest.mark.anyio
@@ -270,7 +270,14 @@ async def test_a_field_of_the_condition_that_is_not_ours_causes_no_write() -> No
 
 async def test_an_unknown_error_is_no_invalid_configuration() -> None:
     async with new_program() as program:
-        await program.report(unknown_condition("poolReconcilerValid", "listing pools failed"))
+        await program.report(
+            Condition(
+                type="poolReconcilerValid",
+                is_true=False,
+                reason="UnknownError",
+                message="listing pools failed",
+            )
+        )
         (found,) = program.status["conditions"]
         assert found == condition("False", "UnknownError", "listing pools failed")
         assert (program.status["result"], program.status["errorSummary"]) == ("Valid", "")

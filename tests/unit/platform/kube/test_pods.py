@@ -7,11 +7,10 @@ from ferrolb.platform.kube import (
     Access,
     ApiClient,
     BadAnswerError,
-    PodOwner,
     ServerError,
     decode_pod,
     each_pod,
-    find_owner,
+    find_pod,
     list_pods,
 )
 
@@ -51,13 +50,13 @@ async def test_a_list_that_is_none_is_a_bad_answer(api, client):
         await list_pods(client, namespace="n", label_selector="")
 
 
-async def test_the_own_pod_is_an_owner_if_it_exists(api, client):
+async def test_the_own_pod_is_found_if_it_exists(api, client):
     api.answer_next("list", Answer(body=b'{"metadata":{"name":"me","uid":"u1"}}'))
-    owner = await find_owner(client, namespace="n", pod="me")
-    assert owner == PodOwner("me", "u1")
+    found = await find_pod(client, namespace="n", name="me")
+    assert (found.metadata.name, found.metadata.uid) == ("me", "u1")
     assert api.requests[0].path == "/api/v1/namespaces/n/pods/me"
     api.answer_next("list", status(404, "NotFound"))
-    assert await find_owner(client, namespace="n", pod="me") is None
+    assert await find_pod(client, namespace="n", name="me") is None
 
 
 @pytest.mark.parametrize(
@@ -66,7 +65,7 @@ async def test_the_own_pod_is_an_owner_if_it_exists(api, client):
 async def test_other_answers_are_raised(api, client, answer, error):
     api.answer_next("list", answer)
     with pytest.raises(error):
-        await find_owner(client, namespace="n", pod="me")
+        await find_pod(client, namespace="n", name="me")
 
 
 def pod(*conditions, containers=(), phase="Running"):

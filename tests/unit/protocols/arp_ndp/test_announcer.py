@@ -4,7 +4,6 @@ from dataclasses import replace
 from ipaddress import IPv4Address, IPv6Address, ip_address
 
 import pytest
-from tests.support.switches import Kernel, Switch
 
 from ferrolb.model import InterfaceRule, MacAddress, ServiceKey
 from ferrolb.protocols.arp_ndp import (
@@ -13,7 +12,6 @@ from ferrolb.protocols.arp_ndp import (
     Claimed,
     Drop,
     DropReason,
-    Found,
     Interface,
     NdMessage,
     Reply,
@@ -365,33 +363,6 @@ def test_an_arp_reply_for_our_address_is_a_claim(announcer, destination):
     assert judge(announcer, frame) == Claimed(VIP, FOREIGN, is_answer=True)
 
 
-@pytest.mark.parametrize("ip", [VIP, VIP6])
-def test_an_owner_that_is_challenged_says_so_itself(announcer, ip):
-    """No switch does for it. Nobody else hears the challenge, so it is no claim."""
-    successor = announcer_of(replace(ETH1, mac=FOREIGN, link_local=IPv6Address("fe80::bb")))
-    successor.seek({ip: ALL})
-    for ask, is_answer in ((successor.searches, True), (successor.challenges, False)):
-        [question] = ask(ip) if is_answer else ask(ip, ETH1.mac)
-        reply = judge(announcer, question.frame)
-        assert isinstance(reply, Reply)
-        assert judge(successor, reply.frame) == Found(ip, ETH1.mac, is_answer)
-
-
-@pytest.mark.rule("W-17")
-@pytest.mark.parametrize("kernel", Kernel)
-@pytest.mark.parametrize("ip", [VIP, VIP6])
-def test_what_a_switch_says_in_the_place_of_an_owner_is_known_for_that(ip, kernel):
-    switch = Switch(kernel, {ip.packed: FOREIGN})
-    successor = announcer_of(ETH1)
-    successor.seek({ip: ALL})
-    successor.await_owner(ip, ALL)
-    for [question] in (successor.searches(ip), successor.probes(ip)):
-        answer = switch.answer(question.frame)
-        assert answer is None or judge(successor, answer) == Found(ip, FOREIGN, is_answer=True)
-    [challenge] = successor.challenges(ip, FOREIGN)
-    assert switch.answer(challenge.frame) is None
-
-
 @pytest.mark.rule("C-7")
 def test_gratuitous_arp_for_our_address_is_a_claim_and_answered(announcer):
     claim = judge(announcer, arp(VIP, mac=FOREIGN, sender=str(VIP)))
@@ -419,19 +390,18 @@ def test_solicitations_are_no_claims(announcer):
 def test_arp_probe_for_our_own_address_claims_nothing():
     machine = announcer_of(ETH1, ETH2)
     machine.announce(WEB, {VIP: only("eth2"), VIP6: only("eth2")}, now=0.0)
-    [question] = machine.questions(VIP)
+    [question] = machine.probes_through("eth2", VIP, None, is_ordinary=False)
     packet = decode_arp(question.frame)
     assert (question.index, packet.operation, packet.destination) == (2, 1, BROADCAST)
     assert (packet.sender_mac, packet.sender_ip) == (ETH2.mac, bytes(4))
     assert packet.target_ip == VIP.packed
-    [question] = machine.questions(VIP6)
+    [question] = machine.probes_through("eth2", VIP6, None, is_ordinary=False)
     message = decode_nd(question.frame)
     assert message.is_solicitation
     assert message.target == VIP6.packed
     assert message.destination == GROUP6.packed
     assert message.destination_mac == bytes.fromhex("3333ff000005")
     assert (message.source, message.link_layer) == (IPv6Address("fe80::2").packed, ETH2.mac)
-    assert machine.questions(OTHER) == []
 
 
 def test_the_interface_of_a_claim_is_known_as_long_as_the_address_is_held(announcer):
@@ -774,6 +744,5 @@ def test_multicast_group_is_left_with_its_last_address(announcer):
 def test_a_reply_tells_another_speakers_probe_from_a_clients_question(ip, of_client):
     owner, other = announcer_of(ETH1), announcer_of(ETH2)
     owner.announce(WEB, {ip: ALL}, now=0.0)
-    other.seek({ip: ALL})
-    [probe] = other.searches(ip)
+    [probe] = other.probes_through("eth2", ip, None, is_ordinary=False)
     assert [judge(owner, one).is_probe for one in (probe.frame, of_client)] == [True, False]

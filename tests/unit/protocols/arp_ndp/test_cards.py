@@ -198,9 +198,10 @@ def test_a_card_fails_for_what_was_requested_through_it_also_a_second_time(ip):
 def test_frames_of_other_speakers_are_no_requests(ip):
     node, other = Node(card(1), card(2)), Announcer(refresh_s=0)
     other.set_interfaces({2: interface_of(7, 2)}, now=0.0)
+    [probe] = other.probes_through(interface_of(7, 2).name, ip, None, is_ordinary=False)
     other.announce(WEB, {ip: ALL}, now=0.0)
-    other.await_owner(ip, ALL)
-    frames = [one.frame for one in (*other.questions(ip), *other.probes(ip))]
+    [question] = other.probes_through(interface_of(7, 2).name, ip, None, is_ordinary=False)
+    frames = [question.frame, probe.frame]
     for frame in (*frames, *gratuitous_arp(interface_of(7).mac, VIP.packed)):
         node.announcer.on_frame(2, frame, now=0.0)
     node.unplug(2)

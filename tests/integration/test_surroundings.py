@@ -132,7 +132,7 @@ def test_a_balancer_that_cuts_silent_connections_costs_one_watch_each_time_witho
 
 @pytest.fixture(scope="module")
 def speaker(tmp_path_factory: pytest.TempPathFactory) -> Any:
-    """What a speaker says that misses a socket, and whose list of interfaces is not all clear."""
+    """What a speaker says that misses a socket."""
     folder = tmp_path_factory.mktemp("speaker")
     excluded = r"announcedInterfacesToExclude: ['^other$', '\p{Greek}']"
     (folder / "excludel2.yaml").write_text(excluded)
@@ -147,7 +147,5 @@ def test_a_speaker_that_misses_a_packet_socket_is_not_ready_and_says_which(speak
     assert "other" not in text  # which is excluded
 
 
-def test_an_expression_without_effect_stands_in_the_configuration_state(speaker):
-    assert speaker["state"]["result"] == "Invalid"
-    assert "ConfigMap metallb-system/metallb-excludel2" in str(speaker["state"]["conditions"])
-    assert "excludes nothing: the Unicode class 'Greek'" in speaker["state"]["errorSummary"]
+def test_any_expression_of_go_leaves_the_configuration_valid(speaker):
+    assert speaker["state"]["result"] == "Valid"

@@ -101,16 +101,13 @@ async def test_a_start_without_the_api_server():
 
 
 @in_virtual_time
-async def test_flags_that_need_the_gossip(tmp_path):
-    path = tmp_path / "excludel2.yaml"
-    path.write_text(r"announcedInterfacesToExclude: ['\p{Greek}']")
+async def test_flags_that_need_the_gossip():
     given = flags(
         "speaker",
         cordon_is_maintenance=True,
         drops_dead_endpoints=True,
         ignores_exclude_label=True,
         lb_class="lan",
-        exclude_file=path,
     )
     ours = spec(WEB, loadBalancerClass="lan") | labelled("Node n1", EXCLUDE_LABEL)
     async with transcribed("no_gossip", ONE_SPEAKER, NO_GOSSIP, KEEPING, given, ours) as story:

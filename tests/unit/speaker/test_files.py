@@ -1,7 +1,7 @@
 import pytest
 
 from ferrolb.platform.runtime import StartupError
-from ferrolb.speaker.files import excluded_errors, read_excluded, read_secret, read_tuning
+from ferrolb.speaker.files import read_excluded, read_secret, read_tuning
 
 SHIPPED = """
 announcedInterfacesToExclude: ["^docker.*", "^cbr.*", "^veth.*", "^lo$", "^cali.*"]
@@ -51,6 +51,9 @@ def test_expressions_match_anywhere_and_stay_apart(file):
         ("^eth[[:digit:]]$", "eth0", "ethx"),
         (r"^br-\pL+\z", "br-lan", "br-1"),
         (r"\Qeth0.1\E", "eth0.1", "eth0x1"),
+        (r"^\p{Greek}+$", "δίκτυο", "eth0"),
+        ("^br-.$", "br-\udcff", "br-10"),
+        ("(a|a|a|a|a|a|a|a)*b", "ab", "a" * 15),
         ("^(?P<kind>dummy|ifb)", "ifb0", "eth0"),
     ],
 )
@@ -60,19 +63,6 @@ def test_expressions_are_re2s_whatever_stands_beside_them(file, expression, excl
     assert pattern.search("veth1")
     assert pattern.search(excluded)
     assert not pattern.search(left)
-
-
-def test_an_expression_that_is_not_understood_is_named_and_the_others_apply(file):
-    pattern = read_excluded(file(r"announcedInterfacesToExclude: ['^veth', '\p{Greek}', '^lo$']"))
-    assert pattern is not None
-    assert pattern.search("veth1")
-    assert pattern.search("lo")
-    assert not pattern.search("eth0")
-    [error] = excluded_errors(pattern, namespace="metallb-system")
-    assert str(error.object) == "ConfigMap metallb-system/metallb-excludel2"
-    assert error.message == (
-        r"'\\p{Greek}' excludes nothing: the Unicode class 'Greek' is not known here"
-    )
 
 
 @pytest.mark.parametrize("key", ["announcedinterfacestoexclude", "ANNOUNCEDINTERFACESTOEXCLUDE"])
@@ -96,12 +86,13 @@ def test_file_that_names_nothing_excludes_nothing(file, text):
         ("a: [", "no YAML"),
         ("announcedInterfacesToExclude: eth0", "not a list"),
         ("announcedInterfacesToExclude: [1]", "not a list"),
-        ('announcedInterfacesToExclude: ["("]', r"'\(' is no expression"),
+        ('announcedInterfacesToExclude: ["("]', r"'\(' is no expression: missing \)"),
     ],
 )
-def test_bad_file_ends_the_start(file, text, problem):
+def test_bad_file_ends_the_start(file, text, problem, capfd):
     with pytest.raises(StartupError, match=problem):
         read_excluded(file(text))
+    assert capfd.readouterr().err == ""  # the log has only lines of JSON
 
 
 def test_unreadable_file_ends_the_start(tmp_path):

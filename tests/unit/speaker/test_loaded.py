@@ -47,7 +47,15 @@ print(json.dumps(sorted(set(after) - before)))
 
 LIBRARIES = {
     *("anyio", "click", "h11", "hpack", "httpcore2", "httpx2", "idna", "msgspec", "socksio"),
-    *("prometheus_client", "structlog", "truststore", "typing_extensions", "uvicorn", "yaml"),
+    *(
+        "prometheus_client",
+        "re2",
+        "structlog",
+        "truststore",
+        "typing_extensions",
+        "uvicorn",
+        "yaml",
+    ),
 }
 """A new one here costs every node of every cluster its memory: measure it first."""
 

@@ -32,8 +32,6 @@ MAX_ALIASED_BYTES: Final = 32 << 20
 _VALUE_BYTES: Final = 32
 """What each value counts towards that limit besides its text: about its size in memory."""
 
-_PARSER: Final = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader
-
 _SEPARATOR: Final = re.compile(r"^---(.*)\n", re.MULTILINE)
 
 _TAG: Final = "tag:yaml.org,2002:"
@@ -115,7 +113,7 @@ class _Builder:
         data = text.encode()
         self._first_line = first_line
         self._anchors = {}
-        self._events = yaml.parse(data, _PARSER)
+        self._events = yaml.parse(data, yaml.CSafeLoader)
         try:
             root = next(
                 (event for event in self._events if isinstance(event, yaml.NodeEvent)), None

@@ -190,7 +190,7 @@ async def test_the_commands_ask_a_busy_server_again(api, tmp_path, verb, answers
 
 @pytest.fixture
 def without_memfd(monkeypatch, tmp_path):
-    monkeypatch.delattr(os, "memfd_create", raising=False)
+    monkeypatch.setattr("sys.platform", "darwin")
     (folder := tmp_path / "temporary").mkdir()
     monkeypatch.setattr("tempfile.tempdir", str(folder))
     yield
@@ -206,6 +206,15 @@ async def test_a_client_certificate_is_shown_without_memfd(tmp_path, without_mem
         user, cluster = {"client-certificate": "me.pem"}, {"insecure-skip-tls-verify": True}
         await read(kubeconfig(tmp_path, api.url, user, cluster))
     assert api.requests[0].certificate["subject"] == ((("commonName", "me"),),)
+
+
+def test_on_linux_a_key_needs_no_writable_folder(monkeypatch, tmp_path):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "absent"))
+    certificate, key = signed("me")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    load_key_pair(context, chain=pem(certificate), key=key_pem(key))
+    with pytest.raises(ssl.SSLError, match="KEY_VALUES_MISMATCH"):
+        load_key_pair(context, chain=pem(certificate), key=key_pem(signed("other")[1]))
 
 
 def test_a_key_reaches_the_disk_only_encrypted(without_memfd):

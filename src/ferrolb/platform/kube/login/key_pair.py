@@ -2,32 +2,43 @@
 
 from __future__ import annotations
 
+import ctypes
 import os
 import ssl
+import sys
 from pathlib import Path
 from typing import Final
 
 _DESCRIPTORS: Final = Path("/proc/self/fd")
+_MFD_CLOEXEC: Final = 1
 
 
 def load_key_pair(context: ssl.SSLContext, *, chain: bytes, key: bytes) -> None:
     """Make a context present this certificate chain and key (PEM).
 
-    The key never reaches a disk in readable form. On Linux no writable file system is needed,
-    unless Python was built without `memfd_create`, as conda's is.
+    The key never reaches a disk in readable form. On Linux no writable file system is needed.
 
     Raises:
         ssl.SSLError: they are no certificate with its unencrypted key.
         OSError: a temporary file is needed and cannot be written.
     """
-    if not (hasattr(os, "memfd_create") and _DESCRIPTORS.is_dir()):
+    if sys.platform != "linux" or not _DESCRIPTORS.is_dir():
         _load_encrypted(context, chain=chain, key=key)
         return
-    with os.fdopen(os.memfd_create("ferrolb-certificate"), "wb") as file:
+    with os.fdopen(_file_in_memory(), "wb") as file:
         file.write(chain.rstrip() + b"\n" + key)
         file.flush()
         # an empty password: without one, OpenSSL asks for it at the terminal, and waits
         context.load_cert_chain(_DESCRIPTORS / str(file.fileno()), password="")
+
+
+def _file_in_memory() -> int:
+    """Call `memfd_create`, which conda-forge's Python, the image's, lacks in `os`."""
+    call = ctypes.CDLL(None, use_errno=True).memfd_create
+    descriptor: int = call(b"ferrolb-certificate", _MFD_CLOEXEC)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return descriptor
 
 
 def _load_encrypted(context: ssl.SSLContext, *, chain: bytes, key: bytes) -> None:

@@ -88,7 +88,7 @@ def test_the_wheel_works_with_only_loopback(tmp_path):
     )
     vendor = target / "ferrolb/diagnostics/ui/static/vendor"
     libraries = {one.name.partition("-")[0] for one in vendor.glob("*.js")}
-    assert libraries == {one.stem for one in vendor.glob("*.LICENSE")} == {"htmx", "idiomorph"}
+    assert libraries == {one.stem for one in vendor.glob("*.LICENSE")} == {"htmx"}
     isolated = ("unshare", "--net", *(["--map-root-user"] if os.geteuid() else []))
     run(
         *isolated, *python, "tests.ui.offline", target, save(tmp_path, OURS), PYTHONPATH=str(target)

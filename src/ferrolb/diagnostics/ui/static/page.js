@@ -88,19 +88,21 @@ async function copyCommands(button) {
 }
 
 // An update leaves alone what the user has unfolded, typed or chosen.
-Idiomorph.defaults.callbacks.beforeAttributeUpdated = (name, node) => name !== USERS_OWN[node.localName];
+htmx.registerExtension("users-own", {
+  htmx_before_morph_attr: (node, { attrName }) => attrName !== USERS_OWN[node.localName],
+});
 
 document.addEventListener("click", ({ target }) => target.matches("button.copy") && copyCommands(target));
 field.addEventListener("blur", rememberSearch);
-form.addEventListener("htmx:beforeSend", ({ detail }) => requests.add(detail.xhr));
-form.addEventListener("htmx:afterRequest", ({ detail }) => {
-  requests.delete(detail.xhr);
-  if (detail.successful) afterUpdate();
+form.addEventListener("htmx:before:request", ({ detail }) => requests.add(detail.ctx));
+form.addEventListener("htmx:finally:request", ({ detail: { ctx } }) => {
+  requests.delete(ctx);
+  if (ctx.status === "swapped" && ctx.response.raw.ok) afterUpdate();
 });
-for (const name of ["htmx:sendError", "htmx:responseError", "htmx:timeout"]) {
+for (const name of ["htmx:error", "htmx:response:error"]) {
   form.addEventListener(name, () => showLost(true));
 }
-document.addEventListener("htmx:beforeSwap", () => (focused = document.activeElement));
+document.addEventListener("htmx:before:swap", () => (focused = document.activeElement));
 document.addEventListener("keydown", (event) => {
   if (event.key === "k" && (event.ctrlKey || event.metaKey)) {
     event.preventDefault();

@@ -1,6 +1,7 @@
 """No cost of the programs grows with a product of two counts; see `tests/ceilings.toml`."""
 
 import asyncio
+import gc
 import tomllib
 import tracemalloc
 from pathlib import Path
@@ -106,14 +107,17 @@ async def test_advertisements_for_the_same_nodes_share_them(rules):
 
     async def measure(teams, nodes):
         workers = (labelled(f"Node w{n}") for n in range(nodes))
+        gc.collect()  # empties Python's free lists, whose reused objects are not traced
         tracemalloc.start()
         try:
             async with running(CONTROLLER, {LAYER2: None}, *map(team, range(teams)), *workers):
+                gc.collect()  # garbage is not kept, however late it is collected
                 kept = tracemalloc.take_snapshot().filter_traces([RULES]).traces
         finally:
             tracemalloc.stop()
         return sum(trace.size for trace in kept)
 
+    await measure(2, 2)  # what is made once for the process belongs to no pair
     assert await cost_of_pairs(measure, 20, 150) <= CEILINGS["advertisements"]["bytes_per_pair"]
 
 

@@ -17,7 +17,7 @@ if [ ! -x /usr/lib/frr/frr-reload.py ]; then # which that script calls
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends frr-pythontools >/dev/null
 fi
 command -v go >/dev/null || {
-  echo "error: building frr-k8s needs Go 1.25 or newer" >&2
+  echo "error: building frr-k8s needs Go 1.27 or newer" >&2
   exit 1
 }
 echo "building frr-k8s, which takes some minutes ..." >&2

@@ -1,3 +1,3 @@
 module ferrolb.invalid/backend
 
-go 1.24
+go 1.27

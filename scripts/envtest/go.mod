@@ -1,7 +1,7 @@
 // Builds the parts of Kubernetes that the tests use; scripts/build_kubernetes.sh says how.
 module ferrolb.invalid/envtest/kubernetes
 
-go 1.26.0
+go 1.27
 
 godebug default=go1.26
 

@@ -1,7 +1,7 @@
 // Builds what tests/peers/frr_judge.py puts together of frr-k8s.
 module github.com/metallb/frr-k8s
 
-go 1.26.0
+go 1.27
 
 require (
 	github.com/go-kit/log v0.2.1

@@ -11,18 +11,26 @@ ARG BASE_IMAGE=docker.io/library/debian:13-slim
 FROM $BASE_IMAGE AS builder
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
-      python3-pip python3-pyelftools python3-typing-extensions
+      ca-certificates libmpdec4 python3-pip
 WORKDIR /source
-COPY charts charts
-COPY deploy deploy
 COPY requirements requirements
 COPY scripts scripts
+# Debian's Python is too old for FerroLB's source. It only fetches the one that the image has.
+ARG CONDA_FORGE_MIRROR
+ARG PIP_INDEX_URL
+ENV PATH=/opt/python/bin:$PATH PYTHONPATH=/source/src:/opt/tools
+RUN pip install --quiet --no-deps --require-hashes --target /opt/tools -r requirements/builder.txt \
+ && python3 scripts/image_conda.py unpack /opt/python
+COPY charts charts
+COPY deploy deploy
 COPY src src
 
 FROM builder AS build
+ARG CONDA_FORGE_MIRROR
+ARG PIP_INDEX_URL
 ARG DEBIAN_MIRROR=""
 ARG DEBIAN_SECURITY_MIRROR=""
-RUN PYTHONPATH=src python3 scripts/image.py --root /image
+RUN python3 scripts/image.py --root /image
 
 FROM scratch
 COPY --from=build /image /

@@ -2,6 +2,11 @@
 
 It leaves out docstrings, which take 2 MiB in each process. `python -OO` would also remove the
 libraries' assertions and the commands' help.
+
+It also leaves out the annotations of functions. Python keeps them as a second function beside each,
+which takes 6 MiB in a speaker. Those of classes stay: dataclasses and msgspec read them.
+
+Parts of libraries that the programs do not use become lazy imports (PEP 810).
 """
 
 import ast
@@ -16,6 +21,23 @@ _UNCHECKED_HASH: Final = (1).to_bytes(4, "little")
 
 _DOCUMENTED: Final = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
 
+_LAZY: Final = {
+    "httpcore2/__init__.py": ["httpcore2._api", "httpcore2._backends.mock", "httpcore2._sync"],
+    "httpcore2/_ssl.py": ["truststore"],
+    "httpx2/_urlparse.py": ["idna"],
+    "httpx2/_urls.py": ["idna"],
+    "msgspec/__init__.py": ["msgspec"],
+    "msgspec/json.py": ["msgspec._json_schema"],
+    "structlog/__init__.py": ["structlog", "structlog.testing"],
+    "uvicorn/__init__.py": ["uvicorn.main"],
+    "uvicorn/config.py": ["configparser", "logging.config", "uvicorn.middleware.wsgi"],
+}
+"""The `__lazy_modules__` of libraries' files: other clients, servers and formats than ours.
+
+`-X lazy_imports=all` would load code during a failover. It also hides a missing module from
+`except ImportError`.
+"""
+
 
 def write_bytecode(path: Path, root: Path) -> None:
     """Compile a file below `root`; tracebacks name it as if `root` were `/`."""
@@ -23,6 +45,10 @@ def write_bytecode(path: Path, root: Path) -> None:
     tree = ast.parse(source, name)
     if "/ferrolb/cli/" not in name:
         _remove_docstrings(tree)
+    _remove_annotations(tree)
+    if lazy := _LAZY.get(name.partition("/site-packages/")[2]):
+        at = sum(getattr(one, "module", "") == "__future__" for one in tree.body)
+        tree.body[at:at] = ast.parse(f"__lazy_modules__ = {lazy}").body
     code = compile(tree, name, "exec", dont_inherit=True)
     target = Path(cache_from_source(str(path)))
     target.parent.mkdir(exist_ok=True)
@@ -41,6 +67,18 @@ def _remove_docstrings(node: ast.AST) -> None:
     for child in ast.iter_child_nodes(node):
         if isinstance(child, ast.stmt):
             _remove_docstrings(child)
+
+
+def _remove_annotations(tree: ast.Module) -> None:
+    for node in ast.walk(tree):
+        if not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+            continue
+        if any(ast.unparse(one).endswith(".register") for one in node.decorator_list):
+            continue  # functools.singledispatch chooses by them
+        node.returns = None
+        for parameter in ast.iter_child_nodes(node.args):
+            if isinstance(parameter, ast.arg):
+                parameter.annotation = None
 
 
 if __name__ == "__main__":

@@ -8,11 +8,13 @@ from image_tools import run
 
 PACKAGES: Final = (
     *("base-files", "dash"),
-    *("python3.13-minimal", "libpython3.13-minimal", "libpython3.13-stdlib"),
-    *("libc6", "libexpat1", "libffi8", "libssl3t64", "libuuid1", "libzstd1", "zlib1g"),
-    *("libgcc-s1", "gcc-14-base"),  # the second has the licence of the first
+    *("libc6", "libexpat1", "libffi8", "libmpdec4", "libssl3t64", "libuuid1", "libzstd1", "zlib1g"),
+    *("libgcc-s1", "libstdc++6", "gcc-14-base"),  # the last has the licence of the others
 )
-"""Their other dependencies serve installing, terminals and databases."""
+"""A shell, and the shared libraries of Python and the wheels."""
+
+STRIP_PACKAGES: Final = ("elfutils", "libelf1t64", "libdw1t64", "libbz2-1.0", "liblzma5")
+"""What `eu-strip` needs besides. It reads the binaries of any architecture."""
 
 _MERGED: Final = ("bin", "lib", "lib64", "sbin")
 """Folders that are links into /usr, as on every Debian since 12."""
@@ -31,7 +33,8 @@ _TAKEN: Final = {
 _LEFT_OUT: Final = (
     *("./usr/share/man", "./usr/share/lintian", "./usr/share/menu", "./usr/share/binfmts"),
     *("./usr/share/applications", "./usr/share/pixmaps", "./usr/share/debianutils"),
-    *("./usr/share/doc/*/[!c]*", "./usr/share/doc/*/changelog*", "./etc/python3*"),
+    *("./usr/share/gcc", "./usr/share/gdb"),
+    *("./usr/share/doc/*/[!c]*", "./usr/share/doc/*/changelog*"),
     *("./usr/lib/*/gconv", "./usr/lib/*/audit", "./lib/*/gconv", "./lib/*/audit"),
 )
 

@@ -30,30 +30,42 @@ _NEWEST_GLIBC: Final = 41
 """Debian 13's: wheels that need a newer one do not run there."""
 
 _UNUSED: Final = (
-    *("__phello__", "doctest.py", "ensurepip", "idlelib"),
+    *("**/__pycache__", "__phello__", "doctest.py", "ensurepip", "idlelib", "profiling"),
     *("pydoc_data", "test", "tkinter", "turtle.py", "turtledemo", "unittest", "venv", "xmlrpc"),
-    *("config-*", "lib-dynload/_codecs_*", "lib-dynload/_curses*", "lib-dynload/_dbm*"),
-    *("lib-dynload/_gdbm*", "lib-dynload/_test*", "lib-dynload/_xxtest*", "lib-dynload/_sqlite3*"),
-    *("lib-dynload/_bz2*", "lib-dynload/_lzma*"),
-    *("lib-dynload/readline*", "sqlite3", "curses", "dbm", "sitecustomize.*"),
+    *("config-*", "*.orig", "_sysconfigdata_*conda*", "sqlite3", "curses", "dbm"),
+    *(
+        f"lib-dynload/{module}*"
+        for module in (
+            *("_bz2", "_codecs_", "_ctypes_test", "_curses", "_interp", "_lzma"),
+            *("_remote_debugging", "_sqlite3", "_test", "_tkinter", "_xxtest", "_zstd"),
+            *("readline", "xx"),
+        )
+    ),
 )
 """Parts of Python's library that the programs never load, or whose own libraries are not there."""
 
 
 def version_of_python(root: Path) -> str:
-    """Return the version of the Python that is below `root`, such as `3.13`."""
+    """Return the version of the Python that is below `root`, such as `3.15`."""
     [interpreter] = (root / "usr/bin").glob("python3.*[0-9]")
     return interpreter.name.removeprefix("python")
 
 
-def trim_python(root: Path) -> None:
-    """Take away what the programs never load, and give Python its usual name."""
-    version = version_of_python(root)
-    library = root / f"usr/lib/python{version}"
+def install_python(root: Path, package: Path) -> None:
+    """Move what the programs need from conda-forge's unpacked `package` to /usr below `root`."""
+    [library] = package.glob("lib/python3.*")
     for pattern in _UNUSED:
-        for found in library.glob(pattern):
+        for found in list(library.glob(pattern)):
             shutil.rmtree(found) if found.is_dir() else found.unlink()
-    (root / "usr/bin/python3").symlink_to(f"python{version}")
+    library.move_into(root / "usr/lib")
+    (package / "bin" / library.name).move_into(root / "usr/bin")
+    (root / "usr/bin/python3").symlink_to(library.name)
+
+
+def strip_python(root: Path, *, tools: Path) -> None:
+    """Remove Python's debug symbols, 50 MB. `tools` is a root with this machine's `eu-strip`."""
+    binaries = [*root.glob("usr/bin/python3.*"), *root.glob("usr/lib/python3.*/lib-dynload/*.so")]
+    run(*_program(tools, "eu-strip"), *binaries)
 
 
 def install_libraries(root: Path, *, version: str, architecture: str) -> None:
@@ -118,8 +130,8 @@ def _copy_file(source: str, target: str) -> None:
 
 
 def libraries(root: Path, version: str) -> Path:
-    """Return the folder below `root` where Debian's Python looks for what was added to it."""
-    return root / f"usr/local/lib/python{version}/dist-packages"
+    """Return the folder below `root` where Python looks for what was added to it."""
+    return root / f"usr/lib/python{version}/site-packages"
 
 
 def compile_all(root: Path, *folders: Path, interpreter: Path) -> None:
@@ -128,12 +140,16 @@ def compile_all(root: Path, *folders: Path, interpreter: Path) -> None:
     `interpreter` is a root with the image's own Python, or for another architecture that version's
     for this machine: byte code is the same everywhere, but differs between versions.
     """
-    [multiarch] = (interpreter / "usr/lib").glob("*-linux-gnu")
-    [loader] = multiarch.glob("ld-linux-*")
-    python = interpreter / f"usr/bin/python{version_of_python(interpreter)}"
     run(
-        *(loader, "--library-path", multiarch, python, "-s", "-B"),
+        *(*_program(interpreter, "python3"), "-s", "-B"),
         *("-X", "no_debug_ranges"),  # tracebacks name lines but no columns, which saves 0.4 MiB
         *(_SOURCE / "scripts" / "image_bytecode.py", root, *folders),
         environment={"PYTHONHASHSEED": "0"},
     )
+
+
+def _program(root: Path, name: str) -> tuple[str | Path, ...]:
+    """Return the command that runs a program below `root`, with that root's shared libraries."""
+    [multiarch] = (root / "usr/lib").glob("*-linux-gnu")
+    [loader] = multiarch.glob("ld-linux-*")
+    return loader, "--library-path", multiarch, (root / "usr/bin" / name).resolve()

@@ -8,11 +8,12 @@ from email.parser import HeaderParser
 from pathlib import Path
 from urllib.parse import quote
 
+from image_conda import Pin
 from image_wheels import Component, component, wheel_components
 
 
-def bill_of_materials(root: Path, libraries: Path, *, version: str) -> str:
-    """List the Debian packages below `root`, the wheels in `libraries`, and what is inside them.
+def bill_of_materials(root: Path, libraries: Path, *, python: Pin, version: str) -> str:
+    """List Debian's packages below `root`, Python, the wheels in `libraries`, and their content.
 
     It names no time and no random number, so the same image has the same list.
     """
@@ -28,7 +29,7 @@ def bill_of_materials(root: Path, libraries: Path, *, version: str) -> str:
         "licenses": [{"license": {"id": "Apache-2.0"}}],
     }
     wheels = list(wheel_components(libraries))
-    parts = [*_debian(root, release), *(wheel for wheel, _ in wheels)]
+    parts = [*_debian(root, release), _python(python), *(wheel for wheel, _ in wheels)]
     inside = {part["bom-ref"]: part for _, linked in wheels for part in linked}
     dependencies = {"ferrolb": parts} | {wheel["bom-ref"]: linked for wheel, linked in wheels}
     document = {
@@ -44,6 +45,17 @@ def bill_of_materials(root: Path, libraries: Path, *, version: str) -> str:
         ],
     }
     return json.dumps(document, indent=1) + "\n"
+
+
+def _python(pin: Pin) -> Component:
+    """Return Python's entry. Scanners find its advisories by the CPE."""
+    where = f"build={pin.build}&channel=conda-forge&subdir={pin.subdir}&type=conda"
+    return component("python", pin.version, f"pkg:conda/python@{pin.version}?{where}") | {
+        "type": "application",
+        "cpe": f"cpe:2.3:a:python:python:{pin.version}:*:*:*:*:*:*:*",
+        "hashes": [{"alg": "SHA-256", "content": pin.sha256}],
+        "licenses": [{"expression": "Python-2.0"}],
+    }
 
 
 def _debian(root: Path, release: dict[str, str]) -> Iterator[Component]:

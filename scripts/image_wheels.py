@@ -23,15 +23,18 @@ class _Linked(NamedTuple):
 
 _WITHOUT_BILL: Final = {
     "cffi": (_Linked("libffi"),),
+    "google-re2": (_Linked("abseil-cpp"), _Linked("pybind11")),
     "msgspec": (),
     "pyyaml": (_Linked("libyaml", "yaml/_yaml*.so"),),
 }
 """What is inside the compiled wheels that have no bill of their own (PEP 770)."""
 
 _LICENCES: Final = {
+    "abseil-cpp": "Apache-2.0",
     "libffi": "MIT",
     "libyaml": "MIT",
     "openssl": "Apache-2.0",
+    "pybind11": "BSD-3-Clause",
 }
 """Of C libraries, for which wheels name none."""
 

@@ -6,7 +6,13 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from tests.fresh_debian.workstation import REPOSITORY, Workstation, bootstrap, clone_into
+from tests.fresh_debian.workstation import (
+    REPOSITORY,
+    Workstation,
+    add_python,
+    bootstrap,
+    clone_into,
+)
 
 
 @pytest.fixture(scope="session")
@@ -26,6 +32,7 @@ def debian(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 def workstation(debian: Path, tmp_path: Path) -> Iterator[Workstation]:
     machine = Workstation(tmp_path / "root")
     subprocess.run(["cp", "--archive", debian, machine.root], check=True)
+    add_python(machine.root)
     clone_into(machine.clone)
     yield machine
     shutil.rmtree(machine.root)

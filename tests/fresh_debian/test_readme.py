@@ -14,7 +14,7 @@ from tests.support.registry import running_registry
 
 from ferrolb.sandbox.lab import Lab
 
-FOR_A_LAB = {"python3-venv", "iproute2", "nftables", "procps", "curl"}
+FOR_A_LAB = {"iproute2", "nftables", "procps", "curl"}
 
 
 def readme(beginning: str) -> str:
@@ -59,7 +59,7 @@ def test_the_pushed_image_serves_a_client(workstation, tmp_path_factory):
     with running_registry(storage) as registry:
         _allow_plain_http(workstation, registry)
         output = workstation.type(readme("make image push").replace("registry.example", registry))
-    assert installed(output) == {"python3", "python3-venv", "skopeo"}
+    assert installed(output) == {"python3", "skopeo"}
     assert "each program starts" in output
 
     with Lab.up(node_options(name="fresh", root=folder)) as lab, ExitStack() as stack:

@@ -1,4 +1,4 @@
-"""A newcomer's machine: a minimal Debian 13 with `make` and a clone, in a folder."""
+"""A newcomer's machine: a minimal Debian 13 with `make`, Python 3.14 and a clone, in a folder."""
 
 import os
 import shutil
@@ -12,7 +12,7 @@ REPOSITORY = Path(__file__).parents[2]
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"
 
 _CLONE = "root/ferrolb"
-_AUTHORITIES = "/etc/host-authorities.pem"
+AUTHORITIES = "/etc/host-authorities.pem"
 _PROXIES = ("http_proxy", "https_proxy", "no_proxy", "GOPROXY")
 _TRUST = ("SSL_CERT_FILE", "MAMBA_SSL_VERIFY")
 """They name the file of authorities, for Go and for micromamba."""
@@ -42,11 +42,20 @@ def bootstrap(root: Path, mirror: str) -> None:
     subprocess.run(["unshare", "--mount", *debootstrap], check=True, stdout=subprocess.DEVNULL)
     shutil.copyfile("/etc/hosts", root / "etc/hosts")
     authorities = ssl.get_default_verify_paths().cafile or "/etc/ssl/certs/ca-certificates.crt"
-    shutil.copyfile(authorities, f"{root}{_AUTHORITIES}")
-    settings = ["[global]", f"cert = {_AUTHORITIES}"]
+    shutil.copyfile(authorities, f"{root}{AUTHORITIES}")
+    settings = ["[global]", f"cert = {AUTHORITIES}"]
     if index := _pip_index():
         settings.append(f"index-url = {index}")
     (root / "etc/pip.conf").write_text("\n".join(settings))
+
+
+def add_python(root: Path) -> None:
+    """Install the Python that FerroLB needs, which Debian 13 lacks."""
+    version = (REPOSITORY / ".python-version").read_text().strip()
+    place = [f"--prefix={root}/opt/python", "--relocate-prefix=/opt/python", "--always-copy"]
+    packages = ["--channel=conda-forge", f"python={version}"]
+    subprocess.run(["micromamba", "create", "--quiet", "--yes", *place, *packages], check=True)
+    (root / f"usr/local/bin/python{version}").symlink_to(f"/opt/python/bin/python{version}")
 
 
 def _pip_index() -> str:
@@ -74,7 +83,7 @@ class Workstation:
     def type(self, command: str) -> str:
         """Run a command as root in the clone, and return all its output. It must succeed."""
         proxies = {name: os.environ[name] for name in _PROXIES if name in os.environ}
-        trust = dict.fromkeys(_TRUST, _AUTHORITIES)
+        trust = dict.fromkeys(_TRUST, AUTHORITIES)
         unshare = ["unshare", "--mount", "--pid", "--fork", "--kill-child"]
         sys.stdout.write(f"$ {command}\n")
         lines = []

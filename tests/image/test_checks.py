@@ -31,5 +31,5 @@ def test_a_missing_library_is_named_although_this_machine_has_it(checks, root, l
 def test_a_missing_module_is_named(checks, root):
     [module] = root.glob("usr/lib/python3.*/ssl.py")
     module.unlink()
-    with pytest.raises(checks.ImageError, match=r"does not start .* No module named 'ssl'"):
+    with pytest.raises(checks.ImageError, match=r"does not start .* module 'ssl' was not found"):
         checks.start_programs(root)

@@ -57,6 +57,17 @@ def test_only_commands_have_docstrings(image: BuiltImage, tmp_path: Path):
     assert "raise TypeError(" in done.stderr  # a traceback still shows the right line
 
 
+def test_only_classes_and_dispatchers_have_annotations(image: BuiltImage, tmp_path: Path):
+    code = """
+import httpx2, socksio
+print(httpx2.get.__annotations__, list(socksio.SOCKS5AuthReply.__annotations__))
+(client := socksio.SOCKS5Connection()).send(socksio.SOCKS5AuthMethodsRequest([b"\\0"]))
+print(client.data_to_send().hex())
+"""
+    done = image.run("/usr/bin/python3", "-I", "-c", code, volume=tmp_path)
+    assert (done.stdout, done.stderr) == ("{} ['method']\n050100\n", "")
+
+
 def test_everything_there_can_be_loaded(image: BuiltImage, tmp_path: Path):
     """Nothing lacks a library, and no command lacks the package it needs."""
     done = image.run("/usr/bin/python3", "-I", "-c", IMPORT_ALL, volume=tmp_path)
@@ -65,7 +76,7 @@ def test_everything_there_can_be_loaded(image: BuiltImage, tmp_path: Path):
 
 
 def test_only_what_the_programs_load_is_there(image: BuiltImage, tmp_path: Path):
-    [libraries] = image.root.glob("usr/local/lib/python3.*/dist-packages")
+    [libraries] = image.root.glob("usr/lib/python3.*/site-packages")
     packages = {path.parent.name for path in (libraries / "ferrolb").rglob("__init__.py")}
     assert packages >= {"controller", "speaker", "cli", "crds"}
     assert not packages & {"sandbox", "ui"}
@@ -91,7 +102,7 @@ def test_bill_of_materials_names_every_part(image: BuiltImage):
     assert image.archive.with_suffix(".cdx.json").read_text() == inside
     parts = {part["name"] for part in json.loads(inside)["components"]}
     assert parts >= {"debian", "libc6", "libssl3t64", "cryptography", "httpx2", "pyyaml"}
-    [libraries] = image.root.glob("usr/local/lib/python3.*/dist-packages")
+    [libraries] = image.root.glob("usr/lib/python3.*/site-packages")
     pinned = Path("requirements/run.txt").read_text()
     installed = len(list(libraries.glob("*.dist-info")))
     assert installed == sum(name in parts for name in _names(pinned))
@@ -118,8 +129,21 @@ def test_a_package_claims_each_of_debians_binaries(image: BuiltImage):
     sums = image.root.glob("var/lib/dpkg/status.d/*.md5sums")
     claimed = {line.split(maxsplit=1)[1] for one in sums for line in one.read_text().splitlines()}
     binaries = {str(path.relative_to(image.root)) for path in _binaries(image)}
-    assert "usr/bin/python3.13" in binaries
-    assert {name for name in binaries - claimed if not name.startswith("usr/local/")} == set()
+    assert "usr/bin/dash" in binaries
+    assert {name for name in binaries - claimed if "/python3." not in name} == set()
+
+
+def test_bill_of_materials_names_the_python_that_runs(image: BuiltImage, tmp_path: Path):
+    code = "import platform, sysconfig as s; print(platform.python_version(), s.get_config_vars())"
+    said = image.run("/usr/bin/python3", "-I", "-c", code, volume=tmp_path).stdout
+    version = said.split()[0]
+    assert version.startswith("3.15.")
+    assert "--enable-optimizations" in said
+    bill = json.loads(image.archive.with_suffix(".cdx.json").read_text())
+    [python] = (part for part in bill["components"] if part["name"].startswith("python"))
+    assert python["purl"].startswith(f"pkg:conda/python@{version}?")
+    assert python["cpe"].startswith(f"cpe:2.3:a:python:python:{version}:")
+    assert python["hashes"][0]["content"] in (REPOSITORY / "requirements/python.txt").read_text()
 
 
 def test_bill_of_materials_names_what_is_inside_wheels_and_all_licences(image: BuiltImage):

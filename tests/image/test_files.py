@@ -5,6 +5,7 @@ import os
 import signal
 import ssl
 import subprocess
+import sys
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
@@ -78,6 +79,14 @@ def test_frr_container_serves_a_renewed_certificate(exporter: int, tmp_path: Pat
     pair = make_server_pair(make_authority(now=now), ["127.0.0.1"], now=now)
     (tmp_path / "frr-metrics.pem").write_bytes(pair.certificate_pem + pair.key_pem)
     assert ssl.get_server_certificate(("127.0.0.1", exporter)) == pair.certificate_pem.decode()
+
+
+def test_frr_container_needs_only_the_python_of_the_oldest_frr_image(image: BuiltImage):
+    """Vermin knows which release added each piece of syntax, module, function and argument."""
+    command = [sys.executable, "-c", "import vermin; vermin.main()", "-t=3.6-", "--violations"]
+    for source, status in {image.root / "frr-metrics": 0, Path(__file__): 1}.items():
+        done = subprocess.run([*command, source], capture_output=True, text=True, check=False)
+        assert done.returncode == status, done.stdout + done.stderr
 
 
 def test_reloader_waits_and_ends_when_told(image: BuiltImage):

@@ -48,9 +48,7 @@ def test_the_command_works_where_there_is_no_pip(monkeypatch, tmp_path, has_uv):
 def test_a_python_that_is_too_new_for_the_dev_server_is_named(monkeypatch):
     monkeypatch.setitem(sys.modules, "cel_expr_python", None)
     monkeypatch.setattr(extras, "NEWEST_FOR_CEL", (3, 10))
-    assert (
-        "needs Python 3.10 or older, because the library cel-expr-python" in ask("devserver").text
-    )
+    assert "needs Python 3.10, because the library cel-expr-python" in ask("devserver").text
 
 
 def test_the_named_libraries_are_those_of_the_package():

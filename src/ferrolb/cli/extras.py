@@ -30,7 +30,7 @@ def missing_extra(extra: str, *, command: str) -> str:
     if "cel_expr_python" in missing and sys.version_info[:2] > NEWEST_FOR_CEL:
         newest = ".".join(map(str, NEWEST_FOR_CEL))
         return (
-            f"ferrolb {command} needs Python {newest} or older, because the library "
+            f"ferrolb {command} needs Python {newest}, because the library "
             f"cel-expr-python is not built for Python {platform.python_version()}."
         )
     # the libraries by name, because FerroLB is not on PyPI and its source may be gone

@@ -10,6 +10,10 @@ not depend on internal types, and nothing is restored that would not be valid as
 
 from __future__ import annotations
 
+__lazy_modules__ = [  # only for the controller
+    "ferrolb.decisions.last_valid.keeper",
+]
+
 from ferrolb.decisions.last_valid.in_force import InForce
 from ferrolb.decisions.last_valid.keeper import Keeper
 from ferrolb.decisions.last_valid.reports import (

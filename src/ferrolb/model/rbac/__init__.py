@@ -6,6 +6,10 @@ what a program says of a right that it misses are made from them. Nothing here a
 
 from __future__ import annotations
 
+__lazy_modules__ = [  # no speaker uses it
+    "ferrolb.model.rbac.manifest",
+]
+
 from ferrolb.model.rbac.manifest import (
     dead_endpoints_manifest,
     frr_k8s_manifest,

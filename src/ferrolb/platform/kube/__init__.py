@@ -7,6 +7,12 @@ logic. Times are read from the event loop's clock.
 
 from __future__ import annotations
 
+__lazy_modules__ = [  # no speaker uses these
+    "ferrolb.platform.kube.decoding.convert",
+    "ferrolb.platform.kube.writers.managers",
+    "ferrolb.platform.kube.writers.status",
+]
+
 from ferrolb.platform.kube.api.client import (
     IMPATIENT,
     USER_AGENT,

@@ -20,7 +20,7 @@ from ferrolb.sandbox import START_S
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterator
 
-    from ferrolb.model.json import JsonObject
+    from ferrolb.model import JsonObject
     from ferrolb.platform.pki import Endpoint
 
 REQUEST_S: Final = 10.0

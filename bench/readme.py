@@ -5,8 +5,6 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
-from scripts.version import released_code
-
 from bench.planned.results import Sample
 from bench.planned.table import lost_requests, versions_of
 from bench.saved import Run
@@ -15,6 +13,7 @@ from bench.trial import Product
 from bench.versions import Version, only_name
 
 _SECTION: Final = re.compile(r"(?<=<!-- figures -->\n).*?(?=<!-- end of figures -->)", re.DOTALL)
+_CASES: Final = ("many", "connections", "large")
 _SETTINGS: Final = {"defaults": "default settings", "manual": "production settings"}
 
 
@@ -28,20 +27,15 @@ def with_figures(readme: str, run: Run, planned: Sequence[Sample]) -> str:
 
 
 def _names(run: Run, planned: Sequence[Sample]) -> tuple[str, str]:
-    shown = [run.circumstances_of(case) for case in ("many", "connections", "large")]
+    shown = [run.circumstances_of(case) for case in _CASES]
     ours = [each.ferrolb for each in shown] + versions_of(planned, Product.FERROLB)
     theirs = [Version.released(each.metallb) for each in shown]
     theirs += versions_of(planned, Product.METALLB)
     table = "the README's table"
     release, _, _manifest = only_name(theirs, table=table).partition(" (")
-    return only_name(map(_labelled, ours), table=table), release
-
-
-def _labelled(version: Version) -> Version:
-    """Name the newest release that has the measured code. Any other code is a pre-release."""
-    releases = {code: name for name, code in released_code().items()}
-    pre_release = f"{version.name.removesuffix('-dev')} pre-release"
-    return version._replace(name=releases.get(version.source, pre_release))
+    only_name(ours, table=table)
+    commit = next(done.commit for step, done in run.done.items() if step.case == _CASES[0])
+    return f"at commit {commit}", release
 
 
 def _rows(run: Run, planned: Sequence[Sample]) -> Iterator[list[str]]:

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Prints a Python of the version in .python-version: $PYTHON, or the first that this machine has.
+# Prints a Python of the version that pyproject.toml requires: $PYTHON, or the first that this machine has.
 # With `is PYTHON`, it only tests whether that interpreter has this version.
+# FERROLB_PYTHON_VERSION names another version.
 set -euo pipefail
-version=$(<"$(dirname "$0")/../.python-version")
+required=$(sed -n 's/^requires-python = ">=\(.*\)"/\1/p' "$(dirname "$0")/../pyproject.toml")
+version=${FERROLB_PYTHON_VERSION:-$required}
 
 has_version() { "$1" -c "import sys; sys.exit('%d.%d' % sys.version_info[:2] != '$version')" 2>/dev/null; }
 

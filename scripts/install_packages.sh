@@ -66,8 +66,9 @@ name_them() {
 
 for group in "$@"; do
   if [ "$group" = python ]; then
-    "$(scripts/find_python.sh)" -c 'import ensurepip, venv' 2>/dev/null ||
-      lacks python ensurepip "python$(<.python-version)-venv"
+    python=$(scripts/find_python.sh)
+    "$python" -c 'import ensurepip, venv' 2>/dev/null ||
+      lacks python ensurepip "$(basename "$(readlink -f "$python")")-venv"
   elif ! grep -q "^$group " scripts/packages.txt; then
     say "error: scripts/packages.txt has no group '$group'"
     exit 2

@@ -1,16 +1,14 @@
 """Make a release: release.py VERSION PART...; `make release VERSION=1.2.3` runs it.
 
 Commits the newest libraries and the new version, runs the parts that this tree has not passed,
-and tags only when all have. It refuses while any other long suite is failing, and if the
-README's figures were measured with other code. A second call resumes. It pushes nothing.
+and tags only when all have. It refuses while any other long suite is failing. A second call
+resumes. It pushes nothing.
 """
 
 import os
 import re
-import shutil
 import subprocess
 import sys
-import zlib
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
@@ -34,24 +32,18 @@ from run_parts import Part, parse_part, run_parts, say
 from version import (
     CHART,
     IMAGE_FILES,
-    RELEASED_CODE,
     RELEASED_DIGEST,
-    RELEASED_VALUES,
     ROOT,
     VERSION_FILE,
     image_name,
     last_release,
     manifest_for,
-    record_released_code,
     set_chart_version,
     set_version,
     source_digest,
 )
 
 _VERSION: Final = re.compile(r"\.".join(["(0|[1-9][0-9]{0,8})"] * 3))
-_README: Final = ROOT / "README.md"
-_MEASURED: Final = re.compile(r"<!-- figures -->\s+\|[^|]*\| FerroLB ([^|]+) \|")
-"""The version in the head of the README's table."""
 
 
 class ReleaseError(Exception):
@@ -71,7 +63,6 @@ def release(version: str, parts: Sequence[Part]) -> None:
     _commit_version(version)
 
     os.environ["FERROLB_TEST_STRICT"] = "1"
-    os.environ["SEED"] = str(_first_seed(version))
     tree = results.current_tree()
     run_parts(missing_parts(parts, tree), partial(results.record, tree))
 
@@ -84,11 +75,6 @@ def release(version: str, parts: Sequence[Part]) -> None:
             "  The same command resumes. To resume on another machine, commit tests/results.tsv."
         )
     _commit_and_tag(version, rerun_targets(parts, tree))
-
-
-def _first_seed(version: str) -> int:
-    """Each release has new seeds, and keeps them: a fault must not vanish with the next draw."""
-    return zlib.crc32(version.encode())
 
 
 def _check_version(version: str) -> None:
@@ -133,43 +119,17 @@ def _commit_newest_pins() -> None:
 
 def _commit_version(version: str) -> None:
     """Make the tree what will be released, but for the date. The fragments stay until then."""
-    values = RELEASED_VALUES / f"{version}.yaml"
-    files = [CHANGELOG, *IMAGE_FILES, CHART / "Chart.yaml", values, VERSION_FILE, RELEASED_DIGEST]
-    files += [RELEASED_CODE, _README]
+    files = [CHANGELOG, *IMAGE_FILES, CHART / "Chart.yaml", VERSION_FILE, RELEASED_DIGEST]
     with _rollback_on_failure(files):
         write_section(version, UNRELEASED)
         for path in IMAGE_FILES:
             path.write_text(manifest_for(image_name(version), path), encoding="utf-8")
         set_chart_version(CHART, version, version)
-        shutil.copyfile(CHART / "values.yaml", values)
         set_version(VERSION_FILE, version)
         RELEASED_DIGEST.write_text(f"{source_digest()}\n", encoding="utf-8")
-        _label_figures(version)
         if results.uncommitted_changes():
             git("add", "--", *files)
             git("commit", "--message", f"Prepare the release of {version}")
-
-
-def _label_figures(version: str) -> None:
-    """Give the README's table this version, which it gets only if this code was measured."""
-    record_released_code(version)
-    if subprocess.run(["make", "docs"], cwd=ROOT, check=False).returncode:
-        raise ReleaseError("make docs failed, so the README's table may be outdated")
-    measured = measured_version()
-    if measured != version and os.environ.get("OLD_FIGURES") != "1":
-        raise ReleaseError(
-            f"the README's figures are of FerroLB {measured}, not of the code of {version}\n"
-            '  Run make bench and make bench ARGS="--case planned", and commit the results.\n'
-            "  To release the table with its present label instead, add OLD_FIGURES=1."
-        )
-
-
-def measured_version() -> str:
-    """Return the version of FerroLB that the README's table names."""
-    found = _MEASURED.search(_README.read_text(encoding="utf-8"))
-    if not found:
-        raise ReleaseError("README.md has no table of figures that names FerroLB's version")
-    return found[1]
 
 
 def _commit_and_tag(version: str, reruns: list[str]) -> None:

@@ -40,6 +40,7 @@ _FOLDERS_OF_PARTS: Final = {
     "test-simulation": ("simulation", "property"),
     "test-lab": ("lab", "interop", "integration", "deploy"),
     "test-tools": ("tools", "contract", "image"),
+    "test-image-python": ("unit", "integration"),
     "test-ui": ("ui",),
     "test-kernel-short": ("kernel",),
     "test-ovn-short": ("ovn",),
@@ -48,8 +49,6 @@ _FOLDERS_OF_PARTS: Final = {
     "test-kubeadm": ("kubeadm",),
     "test-upgrades": ("lab", "nodes"),
     "test-newest": ("envtest", "roles", "integration", "e2e", "contract", "nodes", "kubeadm"),
-    "test-seeds": (),
-    "test-accidents": (),
     "site": (),
 }
 """The folders of `tests/` from which a part runs tests. Any other target may run all of them."""

@@ -22,6 +22,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import IO, Final, NamedTuple
 
+from version import image_python
+
 from ferrolb.sandbox.lab import Problem, check_machine, check_real_nodes
 
 
@@ -31,6 +33,13 @@ def _first(problems: Iterable[Problem]) -> str:
 
 def _debian_root() -> str:
     return "" if os.geteuid() == 0 and shutil.which("apt-get") else "needs root on Debian"
+
+
+def _image_python() -> str:
+    command = [Path(__file__).with_name("find_python.sh")]
+    environment = {**os.environ, "PYTHON": "", "FERROLB_PYTHON_VERSION": image_python()}
+    done = subprocess.run(command, env=environment, capture_output=True, check=False)
+    return f"needs Python {image_python()}" if done.returncode else ""
 
 
 def _metallb() -> str:
@@ -48,6 +57,7 @@ OBSTACLES: Final[dict[str, Callable[[], str]]] = {
     "go": lambda: "" if shutil.which("go") else "needs Go",
     "micromamba": lambda: "" if shutil.which("micromamba") else "needs micromamba",
     "metallb": _metallb,
+    "python": _image_python,
     "debian": _debian_root,
     "lab": lambda: _first(check_machine()),
     "nodes": lambda: _first(check_real_nodes() or check_machine()),

@@ -18,7 +18,7 @@ if has_venv; then
   scripts/install_packages.sh "$@"
 else
   python=$(scripts/find_python.sh)
-  PYTHON=$python scripts/install_packages.sh python "$@"
+  scripts/install_packages.sh python "$@"
 fi
 
 if [[ " $* " == *" browser "* ]]; then

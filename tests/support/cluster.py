@@ -79,7 +79,7 @@ def start(
     own_group: bool = False,
 ) -> Process:
     """Start `ferrolb NAME ARGUMENTS`."""
-    python = os.environ.get("FERROLB_TEST_SERVER_PYTHON")  # see scripts/test_pythons.sh
+    python = os.environ.get("FERROLB_TEST_SERVER_PYTHON")  # see scripts/test_image_python.sh
     popen = (starter(python) if python and name == "devserver" else starter()).start(
         [name, *arguments], log=log, env={**os.environ, **(env or {})}, own_group=own_group
     )

@@ -21,24 +21,17 @@ ENTRY = f"""
 GATE = test +site
 OURS = --old-file=setup STAMP= BIN={Path(sys.executable).parent} RELEASE_PARTS='$(GATE)'
 release test-long: ; @$(MAKE) --no-print-directory --file=Makefile $(OURS) $@
-lock docs: ; @[ ! -e ../$@.sh ] || . ../$@.sh
+lock: ; @[ ! -e ../$@.sh ] || . ../$@.sh
 .DEFAULT:
 \t@echo $@$(MINUTES) >> ../ran; cp src/ferrolb/__init__.py ../tested
 \t@[ ! -e ../$@.sh ] || . ../$@.sh
 """
 """Make prefers this GNUmakefile. A part notes its name, and runs its script if there is one."""
-FIGURES = "<!-- figures -->\n\n| test | FerroLB {} | MetalLB v1 |\n"
-LABEL_FIGURES = r"""
-version=$(cut -d'"' -f2 src/ferrolb/__init__.py)
-sed -i "s/| FerroLB [^|]*/| FerroLB $version /" README.md
-"""
-"""What `make docs` does if the samples are of the code that is released."""
 OWN_FILES = {
     "GNUmakefile": ENTRY,
-    "README.md": FIGURES.format("1.0.0 pre-release"),
+    "README.md": "# FerroLB\n",
     "charts/ferrolb/values.yaml": "new: true\n",
     "requirements/run.txt": "library==1\n",
-    "scripts/released_values/0.10.0.yaml": "{}\n",
     "tests/results.tsv": "",
 }
 
@@ -78,7 +71,6 @@ def make_repository(folder, files):
     )
     copies = {name: (ROOT / name).read_text() for name in names}
     commit(folder, copies | OWN_FILES | files)
-    set_recipe(folder, "docs", LABEL_FIGURES)
     return folder
 
 

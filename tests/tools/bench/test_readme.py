@@ -6,12 +6,10 @@ import msgspec
 import pytest
 from bench import readme
 from bench.pages import Samples
-from bench.programs import ROOT
 
 pytestmark = pytest.mark.manual
 
 PUBLISHED = Samples.published()
-MEASURED = PUBLISHED.run.circumstances_of("many").ferrolb
 EMPTY = "<!-- figures -->\n<!-- end of figures -->"
 
 
@@ -59,22 +57,6 @@ def test_a_row_without_a_run_is_no_tie():
     assert row[1:] == ["not measured", "5 requests (1 run)"]
 
 
-@pytest.mark.parametrize(
-    ("released", "label"),
-    [
-        ({}, f"{MEASURED.name.removesuffix('-dev')} pre-release"),
-        ({"7.0.0": "other"}, f"{MEASURED.name.removesuffix('-dev')} pre-release"),
-        ({"7.0.0": MEASURED.source, "7.1.0": "other"}, "7.0.0"),
-        ({"7.0.0": MEASURED.source, "7.0.1": MEASURED.source}, "7.0.1"),
-    ],
-)
-def test_only_the_code_of_a_release_has_its_version(monkeypatch, released, label):
-    monkeypatch.setattr(readme, "released_code", lambda: released)
-    assert table()[0][1] == f"FerroLB {label}"
-
-
-def test_the_release_finds_the_label(monkeypatch):
-    monkeypatch.syspath_prepend(ROOT / "scripts")
-    from release import measured_version  # noqa: PLC0415
-
-    assert f"FerroLB {measured_version()}" == table()[0][1]
+def test_the_head_names_the_measured_commit():
+    [commit] = {done.commit for step, done in PUBLISHED.run.done.items() if step.case == "many"}
+    assert table()[0][1] == f"FerroLB at commit {commit}"

@@ -1,6 +1,5 @@
 """`make release` and the tags of builds, in a repository that each test makes for itself."""
 
-import json
 import re
 import shutil
 import sys
@@ -8,7 +7,6 @@ from datetime import UTC, datetime
 
 import pytest
 from tests.support.small_repository import (
-    FIGURES,
     ROOT,
     add_results,
     commit,
@@ -73,11 +71,6 @@ def test_release_sets_the_version_commits_and_tags(repository):
         assert (repository / name).read_text() == FILES[name].replace("1.9.0", "1.10.0")
 
 
-def test_release_keeps_the_charts_defaults_for_later_upgrades(repository):
-    run(repository, "make", *RELEASE)
-    assert git(repository, "show", "v2.0.0:scripts/released_values/2.0.0.yaml") == "new: true"
-
-
 def test_release_refreshes_the_pins_before_its_tests_but_not_when_it_resumes(repository):
     set_recipe(repository, "lock", "echo library==2 > requirements/run.txt")
     set_recipe(repository, "test", "grep -q ==2 requirements/run.txt")
@@ -93,45 +86,6 @@ def test_release_refreshes_the_pins_before_its_tests_but_not_when_it_resumes(rep
 def test_release_is_refused_if_the_pins_cannot_be_refreshed(repository):
     set_recipe(repository, "lock", "echo half > requirements/run.txt; false")
     assert "make lock failed" in refusal(repository, "2.0.0")
-
-
-def code_digest(folder):
-    program = "from scripts.version import code_digest; print(code_digest())"
-    return run(folder, sys.executable, "-c", program).stdout.strip()
-
-
-def test_figures_that_were_measured_before_the_release_get_its_version(repository):
-    measured = code_digest(repository)
-    run(repository, "make", *RELEASE)
-    assert git(repository, "show", "v2.0.0:README.md") == FIGURES.format("2.0.0").strip()
-    assert code_digest(repository) == measured
-
-    commit(repository, {"src/ferrolb/fix.py": "fixed = True\n"})
-    run(repository, "make", "release", "VERSION=2.0.1")
-    recorded = json.loads(git(repository, "show", "v2.0.1:scripts/released_code.json"))
-    assert recorded == {"2.0.0": measured, "2.0.1": code_digest(repository)}
-    assert recorded["2.0.1"] != measured
-
-
-@pytest.mark.parametrize("label", ["2.0.0-dev", "2.0.0 pre-release", "1.9.0"])
-def test_release_is_refused_if_the_figures_are_of_other_code(repository, label):
-    commit(repository, {"README.md": FIGURES.format(label)})
-    set_recipe(repository, "docs", "true")
-    assert f"figures are of FerroLB {label}, not of" in refusal(repository, "2.0.0")
-
-
-def test_old_figures_are_released_on_request_and_keep_their_label(repository):
-    set_recipe(repository, "docs", "true")
-    run(repository, "make", *RELEASE, "OLD_FIGURES=1")
-    assert "| FerroLB 1.0.0 pre-release |" in git(repository, "show", "v2.0.0:README.md")
-
-
-@pytest.mark.parametrize(
-    ("recipe", "message"), [("false", "make docs failed"), (": > README.md", "has no table")]
-)
-def test_release_is_refused_if_the_table_cannot_be_written(repository, recipe, message):
-    set_recipe(repository, "docs", recipe)
-    assert message in refusal(repository, "2.0.0")
 
 
 def test_changelog_has_the_fragments_by_kind_and_the_newest_release_first(repository):
@@ -213,22 +167,22 @@ def test_failure_of_git_is_rolled_back(repository, step):
     assert f"git {step} failed" in refusal(repository, "2.0.0")
 
 
-def test_gate_has_all_of_ci_and_the_site_newest_upgrades_and_seeds():
+def test_gate_has_all_of_ci_and_the_site_newest_and_upgrades():
     def parts(goal):
         command = run(ROOT, "make", "--dry-run", goal).stdout.splitlines()[-1]
         return set(re.findall(r" \+?([a-z-]+)", command.partition(".py")[2]))
 
     assert {"test", "site"} < parts("test-all")
-    suites = {"test-newest", "test-upgrades", "test-seeds", "test-accidents"}
+    suites = {"test-newest", "test-upgrades"}
     assert parts("release") == parts("test-all") | {"check"} | suites
 
 
 def test_failed_long_suites_refuse_a_release_until_they_pass(repository, tmp_path):
-    add_results(repository, result_line("test-vip", "FAILED"), result_line("test-ovn", "FAILED"))
+    add_results(repository, result_line("test-vip", "FAILED"), result_line("test-seeds", "FAILED"))
     add_results(repository, result_line("test-no-longer-a-suite", "FAILED"))
-    assert 'make test-long SUITE="ovn vip"' in refusal(repository, "2.0.0")
+    assert 'make test-long SUITE="seeds vip"' in refusal(repository, "2.0.0")
     assert not (tmp_path / "ran").exists()
-    add_results(repository, result_line("test-vip", "passed"), result_line("test-ovn", "passed"))
+    add_results(repository, result_line("test-vip", "passed"), result_line("test-seeds", "passed"))
     assert targets_run_by(repository, *RELEASE) == ["test", "site"]
 
 
@@ -247,16 +201,6 @@ def test_the_gate_repeats_its_own_failed_suite_in_full_even_after_a_pass(reposit
     add_results(repository, result_line("test-seeds", "FAILED", finished=now))
     set_recipe(repository, "site", "true")
     assert targets_run_by(repository, *release) == ["test-seeds", "site"]
-
-
-def test_each_release_has_its_own_seeds_and_keeps_them_after_a_failure(repository, tmp_path):
-    set_recipe(repository, "test", "echo $SEED >> ../seeds; [ -e ../is-cured ]")
-    targets_run_by(repository, *RELEASE, passes=False)
-    (tmp_path / "is-cured").touch()
-    targets_run_by(repository, *RELEASE, "SEED=1")
-    targets_run_by(repository, "release", "VERSION=2.0.1")
-    first, resumed, following = map(int, (tmp_path / "seeds").read_text().split())
-    assert first == resumed != following
 
 
 def test_parts_see_the_new_version_and_a_release_does_not_resume(repository, tmp_path):

@@ -3,6 +3,7 @@
 import re
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -96,6 +97,37 @@ def test_without_debian_the_image_needs_only_a_container_tool(machine):
     add_program(machine, "docker")
     plan = run(machine, "make", "--dry-run", "--always-make", "image", "ARCH=amd64").stdout
     assert plan.split() == ["scripts/build_in_container.sh", f"{machine}/docker", "--arch", "amd64"]
+
+
+def add_python(folder, name, version):
+    """Add a program that runs Python code as if it had this version."""
+    folder.mkdir(parents=True, exist_ok=True)
+    pretence = f"import sys; sys.version_info = {version}; sys.executable = '{folder / name}'"
+    add_program(folder, name, f'exec {sys.executable} -c "{pretence}; $2"')
+    return folder / name
+
+
+def test_python_is_found_in_pyenvs_folder_although_python3_is_another(machine):
+    add_python(machine, "python3", (3, 98))
+    wanted = add_python(machine / ".pyenv/versions/3.99.1/bin", "python3", (3, 99))
+    settings = {"HOME": str(machine), "FERROLB_PYTHON_VERSION": "3.99"}
+    assert run(machine, "scripts/find_python.sh", **settings).stdout == f"{wanted}\n"
+
+
+def test_without_the_right_python_one_line_says_how_to_get_it(machine):
+    python = add_python(machine, "python3", (3, 11))
+    done = run(machine, "scripts/setup.sh", machine / "venv", "lab", PYTHON=str(python))
+    [line] = done.stderr.splitlines()
+    assert done.returncode == 1
+    assert f"uv python install {(ROOT / '.python-version').read_text().strip()}`" in line
+
+
+@pytest.mark.parametrize(("version", "is_replaced"), [((3, 11), True), ((3, 14), False)])
+def test_a_venv_of_another_python_is_replaced_however_new(machine, version, is_replaced):
+    add_python(machine / "venv/bin", "python", version)
+    (machine / "venv/.set-up").touch()
+    plan = run(machine, "make", "--dry-run", "kubectl", f"VENV={machine}/venv").stdout
+    assert (f"scripts/setup.sh {machine}/venv\n" in plan) == is_replaced
 
 
 def test_a_mac_gets_no_kubectl_for_linux(machine):

@@ -1,7 +1,7 @@
 """An edit that leaves no Pod with the named `targetPort`. The open connections still work."""
 
 import pytest
-from tests.programs.cluster import AT_ONCE_S, REPORT_S, SPEAKERS, in_virtual_time, running
+from tests.programs.cluster import REPORT_S, SPEAKERS, in_virtual_time, running
 from tests.programs.objects import BGP, LOCAL, SHARERS, pods, portless_pods
 
 RENAMED = pods() | portless_pods(*SPEAKERS)
@@ -38,14 +38,3 @@ async def test_pods_without_the_port_take_no_shared_address_from_a_working_servi
         assert (await cluster.after(0)).owners == ["n1"]
         cluster.change(pods(), portless_pods("n1"))
         assert (await cluster.after(REPORT_S)).owners == ["n2"]
-
-
-@in_virtual_time
-async def test_no_speaker_announces_it_beside_one_of_0_11():
-    async with running(SPEAKERS, RENAMED) as cluster:
-        await cluster.stop("n2")
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setattr("ferrolb.speaker.members.metadata.PROTOCOL", 7)
-            cluster.start("n2")
-            await cluster.after(AT_ONCE_S)
-        assert (await cluster.after(REPORT_S)).owners == []

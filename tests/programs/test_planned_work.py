@@ -222,17 +222,6 @@ async def test_a_local_address_fails_back_but_not_from_a_draining_pod(layer2, pr
 
 
 @in_virtual_time
-async def test_explain_names_older_speakers_as_the_reason_why_an_address_stays(monkeypatch):
-    monkeypatch.setattr("ferrolb.speaker.members.metadata.PROTOCOL", 6)
-    async with started() as site:
-        await site.add("Local", "n2")
-        assert await site.pods("n1", "n2") == "n2"
-        said = await site.explain()
-        assert "n1 ranks first: a speaker is older than 0.11" in said
-        assert "upgrade all speakers" in said
-
-
-@in_virtual_time
 async def test_explain_follows_a_route_while_its_pod_drains():
     async with started(bgp_ad(), peer_object()) as site:
         await site.add("Local", "n1", "n2")

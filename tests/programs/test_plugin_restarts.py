@@ -101,8 +101,8 @@ async def test_anything_but_a_restart_moves_address_and_route_at_once(condition,
 
 
 @in_virtual_time
-async def test_speakers_of_an_older_protocol_move_the_address_at_once(monkeypatch):
-    monkeypatch.setattr("ferrolb.speaker.members.metadata.PROTOCOL", 3)
+async def test_speakers_without_records_move_the_address_at_once(monkeypatch):
+    monkeypatch.setattr("ferrolb.speaker.members.metadata.PROTOCOL", 0)
     async with started() as cluster:
         set_conditions(cluster, network_down())
         assert await after(cluster, 3) == MOVED

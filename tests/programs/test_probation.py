@@ -226,15 +226,3 @@ async def test_a_failing_service_waits_no_longer_than_the_probation():
         sight = await boot_n1(cluster, for_s=SHORT_PROBATION_S + PROBED_S)
         assert announced_by("n1", sight) == {"web", "a"}
         assert not sight.matching(*ALARMS)
-
-
-@pytest.mark.parametrize(("protocol", "released"), [({}, {"web"}), (BGP, set())], ids=["l2", "BGP"])
-@in_virtual_time
-async def test_beside_a_speaker_of_protocol_6_all_rank_as_it_does(protocol, released, monkeypatch):
-    with monkeypatch.context() as older:
-        older.setattr("ferrolb.speaker.members.metadata.PROTOCOL", 6)
-        async with without_n1(protocol, services("web", "a")) as cluster:
-            older.undo()
-            cluster["n1"].unserved = {IPS["a"]}
-            assert announced_by("n1", await boot_n1(cluster)) == released
-            assert announced_by("n1", await rest(cluster, *OTHERS)) == {"web", "a"}

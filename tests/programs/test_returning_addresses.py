@@ -1,7 +1,4 @@
-"""When a layer-2 address returns to the highest-ranked node, also among older speakers."""
-
-from itertools import groupby, pairwise, permutations
-from random import Random
+"""When a layer-2 address returns to the highest-ranked node."""
 
 import pytest
 from tests.programs.cluster import REPORT_S, in_virtual_time, running
@@ -20,8 +17,8 @@ from tests.programs.objects import (
     spec,
 )
 
-V0_9, V0_10, NEW = 5, 6, 8
-"""The protocols of these releases."""
+from ferrolb.decisions.election import PROTOCOL
+
 NEVER = annotated(LAYER2, "failback", "never")
 PREFERRED = spec(LAYER2, preferredNodeSelectors=[{"weight": 1, "preference": SELECTED[0]}])
 THREE = (LOCAL, node("n3"))
@@ -38,15 +35,13 @@ async def owners_after(cluster, *changes):
     return sight.owners
 
 
-async def restart(cluster, name, protocol):
-    """Return all that clients are told until the new speaker has settled."""
+async def restart(cluster, name, protocol=PROTOCOL):
     await cluster.stop(name)
-    seen = [(await cluster.after(0.5)).owners]
+    await cluster.after(0.5)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("ferrolb.speaker.members.metadata.PROTOCOL", protocol)
         cluster.start(name)
-        seen += [(await cluster.after(0.5)).owners for _ in range(8)]
-    return [owners for owners in seen if owners]  # no stand-in answers a unicast question
+        await cluster.after(4)
 
 
 @pytest.mark.parametrize(("annotation", "owner"), [({}, "n1"), (NEVER, "n2")])
@@ -85,29 +80,6 @@ async def test_what_the_user_writes_overrules_the_pin_of_a_fault(wish, owner):
         assert await owners_after(cluster, wish) == [owner]
 
 
-@pytest.mark.parametrize("order", list(permutations(NODES)), ids="-".join)
-@in_virtual_time
-async def test_the_rules_of_0_10_hold_until_its_last_speaker_stops(order):
-    async with running(NODES, *THREE, pods("n2")) as cluster:
-        for name in NODES:
-            await restart(cluster, name, V0_10)
-        assert await owners_after(cluster, pods(*NODES)) == ["n2"]
-        for name in order[:-1]:
-            assert all(owners == ["n2"] for owners in await restart(cluster, name, NEW))
-        assert (await restart(cluster, order[-1], NEW))[-1] == ["n1"]
-
-
-@pytest.mark.parametrize("order", list(permutations(NODES)), ids="-".join)
-@in_virtual_time
-async def test_an_upgrade_moves_an_address_straight_to_the_best_node(order):
-    async with running(NODES, *THREE, pods("n3")) as cluster:
-        for name in NODES:
-            await restart(cluster, name, V0_10)
-        assert await owners_after(cluster, pods(*NODES)) == ["n3"]
-        seen = [owners for name in order for owners in await restart(cluster, name, NEW)]
-        assert [owners for owners, _ in groupby(seen)] == [["n3"], ["n1"]]
-
-
 @pytest.mark.parametrize(("absent", "pods_at", "wait_s"), [("n1", NODES, 60), ("n4", NODES[1:], 0)])
 @in_virtual_time
 async def test_a_failback_waits_only_for_a_better_nodes_speaker(absent, pods_at, wait_s):
@@ -123,7 +95,7 @@ async def test_a_failback_waits_for_an_unmet_speaker_only_if_its_node_is_ready(r
     async with running(NODES, *THREE, pods("n3")) as cluster:
         await cluster.stop("n1")
         cluster.change(condition("n1", "Ready", ready))
-        await restart(cluster, "n2", NEW)
+        await restart(cluster, "n2")
         assert await owners_after(cluster, pods(*NODES)) == [owner]
         assert (await cluster.after(60)).owners == ["n2"]
 
@@ -160,28 +132,9 @@ async def test_an_owner_that_has_the_api_server_again_serves_a_returning_pod_its
         assert (await cluster.after(1)).owners == ["n1"]
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize(("protocol", "owner"), [(PROTOCOL, "n2"), (0, "n1")])
 @in_virtual_time
-async def test_each_change_of_the_oldest_speaker_moves_an_address_at_most_once(seed):
-    random = Random(seed)
-    protocols = dict.fromkeys(NODES, NEW)
-    async with running(NODES, *THREE) as cluster:
-        for _ in range(10):
-            before = await owners_after(cluster, pods("n2", "n3"), pods(*NODES))
-            assert before == ["n2" if min(protocols.values()) == V0_10 else "n1"]
-            name = random.choice(NODES)
-            oldest = [min(protocols.values()), min(protocols[n] for n in NODES if n != name)]
-            protocols[name] = random.choice([V0_9, V0_10, V0_10, NEW, NEW])
-            oldest.append(min(protocols.values()))
-            seen = [before, *await restart(cluster, name, protocols[name])]
-            assert all(len(owners) == 1 for owners in seen)
-            moves = sum(old != new for old, new in pairwise(seen))
-            assert moves <= min(len(set(oldest)) - 1, 1)
-
-
-@pytest.mark.parametrize(("protocol", "owner"), [(NEW, "n2"), (V0_10, "n1")])
-@in_virtual_time
-async def test_a_pod_without_the_port_counts_only_beside_an_older_speaker(protocol, owner):
+async def test_a_pod_without_the_port_counts_only_beside_a_speaker_without_records(protocol, owner):
     async with running(NODES, *THREE, FAILBACK, pods("n2"), portless_pods("n1")) as cluster:
         await restart(cluster, "n3", protocol)
         assert (await cluster.after(REPORT_S)).owners == [owner]

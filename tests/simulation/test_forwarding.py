@@ -79,10 +79,10 @@ class TestNothingMoves:
         world.run(60)
         assert not world.moves
 
-    @pytest.mark.parametrize("is_old", [False, True], ids=["report", "older speaker"])
-    def test_while_the_check_only_reports(self, seed, is_old):
-        world, app, owner = settled(seed, may_move=is_old)
-        world.nodes[app.homes[0]].is_old = is_old
+    @pytest.mark.parametrize("is_metallb", [False, True], ids=["report", "MetalLB"])
+    def test_while_the_check_only_reports(self, seed, is_metallb):
+        world, app, owner = settled(seed, may_move=is_metallb)
+        world.nodes[app.homes[0]].is_metallb = is_metallb
         owner.faults.add("no-rules")
         world.run(30)
         assert (world.moves, world.ever_named) == ({}, {owner.name})

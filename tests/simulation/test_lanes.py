@@ -88,7 +88,6 @@ class TestAHealthyCluster:
         app.admits_only_pods = True
         world.run(40)
         assert (world.moves, world.ever_named) == ({}, set())
-        # a speaker of 0.8 would take reported failures for a fault
         assert not any(node.check.findings.results for node in world.nodes.values())
 
     def test_keeps_what_does_not_count_while_two_teams_have_stale_rules(self, seed):
@@ -329,17 +328,3 @@ class TestAnOwnerWithoutASpeaker:
         owner.faults.add("no-rules")
         world.run(10)
         assert not world.deserted
-
-
-@pytest.mark.parametrize(("fault", "served"), [("no-rules", 0), ("seemingly no-forwarding", 20)])
-def test_a_speaker_of_0_7_is_told_about_all_addresses_or_none(seed, fault, served):
-    world = World(3, seed=seed)
-    world.add("n2", count=20)
-    world.nodes["n1"].knows_lanes = False
-    world.start("n1")
-    settle(world)
-    world.nodes["n1"].faults.add(fault)
-    world.run(10)
-    [results] = world.nodes["n2"].check.findings.results
-    assert not results.failed
-    assert sum(ip in results.served for ip in world.apps) == served

@@ -19,7 +19,7 @@ from tests.support.ownership_world import (
     time_to_move,
 )
 
-from ferrolb.decisions.election import elect
+from ferrolb.decisions.election import PROTOCOL, elect
 
 
 @pytest.mark.parametrize("network", Network)
@@ -270,7 +270,7 @@ def test_a_deleted_service_is_withdrawn_and_its_record_expires():
 
 
 @pytest.mark.parametrize("network", Network)
-def test_beside_an_old_speaker_the_election_alone_decides_until_it_is_gone_for_the_grace(network):
+def test_beside_a_speaker_without_records_the_election_decides_until_its_grace_is_over(network):
     world, ip, (owner, successor, old) = started(annotation="failback=never", network=network)
 
     def node_after_maintenance():
@@ -284,7 +284,7 @@ def test_beside_an_old_speaker_the_election_alone_decides_until_it_is_gone_for_t
     world.strike(old, "no_endpoint")
     world.run(1.0)
     assert node_after_maintenance() == [owner.name]
-    old.protocol = 1
+    old.protocol = PROTOCOL
     world.strike(successor, "stopped", 1.0)  # its next process has never seen the old one
     world.run(50)
     assert node_after_maintenance() == [owner.name]

@@ -16,8 +16,7 @@ from ferrolb.decisions.election import (
     METALLB_RULES,
     RULES_WITHOUT_GOSSIP,
     Rules,
-    common_rules,
-    fitness_of,
+    gossip_inputs,
 )
 from ferrolb.model import EXCLUDE_LABEL, Endpoints, Node, NodeName, Pool
 
@@ -129,7 +128,7 @@ def knowing(view: View, rules: Rules) -> View:
 
 def gossiping(view: View, metadata: Mapping[NodeName, bytes]) -> View:
     """Return the view of speakers with this gossip metadata."""
-    return replace(view, fitness=fitness_of(metadata), rules=common_rules(metadata.values()))
+    return view.with_speakers(view.members, gossip_inputs(metadata))
 
 
 def answers(

@@ -59,8 +59,6 @@ class Fitness:
         default_factory=lambda: MappingProxyType({})
     )
     """The findings of the forwarding check that rank a node lower."""
-    without_placement: frozenset[NodeName] = frozenset()
-    """Nodes whose older speakers ignore placement annotations, and elect one node per Service."""
     subnets: Mapping[NodeName, frozenset[str]] = field(default_factory=lambda: MappingProxyType({}))
     """Checksums of each node's subnets, used to place an address on a node in its subnet.
 
@@ -95,7 +93,6 @@ class Fitness:
         starting: Iterable[NodeName],
         failed: Mapping[NodeName, tuple[FailedInterface, ...]],
         segments: Mapping[NodeName, frozenset[str]],
-        without_placement: frozenset[NodeName] = frozenset(),
     ) -> Fitness:
         """Build a `Fitness`, leaving out details that cannot affect which node is elected.
 
@@ -109,8 +106,7 @@ class Fitness:
         }
         return Fitness(
             starting=frozenset(starting),
-            without_placement=without_placement,
-            subnets={} if without_placement else segments,
+            subnets=segments,
             failed={node: failures for node, failures in failed.items() if failures},
             segments={
                 node: found

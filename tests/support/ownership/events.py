@@ -38,7 +38,7 @@ SHUTDOWN_S = 2.0
 
 def is_fault(step):
     """Return whether a step can end, unlike an edit."""
-    return step.kind not in {"service", "annotate", "release", "clients", "arping"}
+    return step.kind not in {"service", "annotate", "clients", "arping"}
 
 
 def is_disturbance(step):
@@ -54,10 +54,6 @@ def begin(world, step, seconds):
         case "annotate":
             world.setup = replace(world.setup, annotation=step.words[0])
             world.on_api_changed()
-        case "release":  # a speaker is replaced by one with this protocol
-            node = world.nodes[step.words[0]]
-            world.restart_speaker(node, 1.5)
-            node.protocol = int(step.words[1])
         case "no-gateway":
             world.no_gateway.add(fault := object())
             world.after(seconds, world.no_gateway.remove, fault)

@@ -7,8 +7,6 @@ from ferrolb.decisions.forwarding import ROUND_S, ForwardingCheck, HostQuery, Pe
 from ferrolb.model import FaultCause
 from ferrolb.protocols.syn import Reply
 
-FIRST_WITH_PROBATION = 6
-
 
 class Forwarding:
     def __init__(self, process, budget):
@@ -21,7 +19,6 @@ class Forwarding:
             is_restarting=process.machine.nodes.is_restarting,
         )
         self.findings = self._check.findings
-        self._has_probation = process.node.protocol >= FIRST_WITH_PROBATION
         self.heard = set()
         """The hosts that have answered ARP in this round."""
 
@@ -31,7 +28,7 @@ class Forwarding:
             name: Peer(
                 facts[name].interfaces if name in facts and not facts[name].is_returning else (),
                 process.findings[name],
-                judges_probation=member.protocol >= FIRST_WITH_PROBATION,
+                judges_probation=bool(member.protocol),
             )
             for name, member in process.members.items()
             if name != self._node.name
@@ -63,7 +60,7 @@ class Forwarding:
             yield ROUND_S
 
     def _publish(self):
-        if self._has_probation:
+        if self._node.protocol:
             obstacle = self._check.probation.failback_obstacle
             self._process.machine.set_failback_obstacle(obstacle, self._check.held)
         if self.findings != self._check.findings:

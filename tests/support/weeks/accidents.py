@@ -4,15 +4,12 @@ Any `len(PAIRS)` consecutive seeds are a *round*, which plays every pair once. T
 everything else. A change here changes the story of every seed.
 """
 
-from dataclasses import replace
 from itertools import product
 from random import Random
 from typing import NamedTuple
 
 from tests.support.weeks.layout import POOLS, SETTINGS
 from tests.support.weeks.story import ALL, APP_KINDS, App, Kind, Policy, Step, Story, Way
-
-from ferrolb.decisions.election import PROTOCOL
 
 NODES = ("n1", "n2", "n3")
 
@@ -74,15 +71,13 @@ def story_at(seed):
     seconds = trouble.at + trouble.seconds + AFTERMATH_S if work.seconds is None else work.seconds
     apps = _apps(random, work, same)
     day = (*(Step(0, work.kind, one, seconds) for one in _targets(work.kind, same, apps)), trouble)
-    is_upgrade = work.kind is Kind.UPGRADE
     return Story(
         random.choice(list(SETTINGS)),
         NODES,
         apps,
-        (_displacement(apps), day) if is_upgrade else (day,),
+        (day,),
         control_plane=random.choice(((), (), (same,), (other,))),
         slow_boot=random.choice(((), NODES)),
-        protocol=PROTOCOL - random.choice((1, 1, 2)) if is_upgrade else None,
     )
 
 
@@ -92,16 +87,10 @@ def _targets(kind, node, apps):
     return [ALL if kind is Kind.UPGRADE else node]
 
 
-def _displacement(apps):
-    """Return a day that drives the first address to its last choice. Older rules leave it there."""
-    return tuple(Step(at, Kind.UNREADY, apps[0].name, 2) for at in (0, 1))
-
-
 def _apps(random, work, node):
     if work.has_many_services:
         return tuple(_many_services(random, node))
-    first, *others = _all_kinds(random)
-    return (replace(first, homes=NODES) if work.kind is Kind.UPGRADE else first, *others)
+    return tuple(_all_kinds(random))
 
 
 def _all_kinds(random):

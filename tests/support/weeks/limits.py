@@ -33,8 +33,6 @@ class Breach(NamedTuple):
     connection: Connection | None = None
     follows_change: bool = False
     """Whether a change of the fit nodes has justified the move that broke the connection."""
-    moves_today: int = 0
-    """For a move or a broken connection: how often the address has moved, with this move."""
 
     @property
     def key(self):
@@ -270,16 +268,6 @@ def a_client_keeps_asking(breach, world):
     owner = world.clients_of(breach.workload).owner
     is_return = owner in unreachable and bool(_today(world, owner, Trouble.NO_SPEAKER))
     return breach.nodes <= unreachable or is_return
-
-
-@LIMITS.stated("upgrade.md", "an address can move once when the rules change")
-def one_move_in_an_upgrade(breach, world):
-    """The new rules may elect another node."""
-    is_lost = breach.connection is not None and not world.settings.is_production
-    is_move = breach.fault is Fault.NEEDLESS_MOVE or is_lost
-    is_upgrade = any(step.kind is Kind.UPGRADE for step in world.steps_today)
-    is_layer2 = breach.workload.app.way is Way.LAYER2
-    return is_move and is_upgrade and is_layer2 and breach.moves_today == 1
 
 
 @LIMITS.stated("bgp.md", "| the speaker crashes | stay, except with [BFD](bfd.md) |")

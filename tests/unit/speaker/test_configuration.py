@@ -15,6 +15,7 @@ from ferrolb.decisions.config import NODES, PLACEMENT
 from ferrolb.decisions.election import (
     CURRENT_RULES,
     METALLB_RULES,
+    GossipInputs,
     Rules,
 )
 from ferrolb.model import ADVERTISEMENT_HOLD_S, TAKEAWAY_DELAY_S, Endpoints, Fitness
@@ -88,7 +89,7 @@ class Speaker:
         self._configuration.nodes_changed()
 
     def set_members(self, *names, rules=CURRENT_RULES, **more):
-        self._configuration.set_members(frozenset(names), rules=rules, **more)
+        self._configuration.set_members(frozenset(names), GossipInputs(rules=rules, **more))
 
     def decide(self, node, service=None, endpoints=None):
         service = service or make_service(status=B_WINS)
@@ -235,12 +236,10 @@ def test_replacing_one_of_several_advertisements_moves_nothing():
         speaker.now += 0.6
 
 
-@pytest.mark.parametrize("is_upgrading", [False, True])
-def test_address_moves_when_its_advertisement_has_been_gone_for_its_time(is_upgrading):
-    """Earlier releases wait for longer, and two nodes must not answer meanwhile."""
-    hold_s = HOLD_S if is_upgrading else ADVERTISEMENT_HOLD_S
+def test_address_moves_when_its_advertisement_has_been_gone_for_its_time():
+    hold_s = ADVERTISEMENT_HOLD_S
     speaker = Speaker(POOL, ad("one", on=A), ad("other", on=B))
-    speaker.set_members(A, B, rules=Rules.SELECTORS if is_upgrading else CURRENT_RULES)
+    speaker.set_members(A, B)
     service = make_service(status=A_WINS)
     speaker.delete(ad("one", on=A))
     assert speaker.decide(B, service).recheck_at == AN_HOUR + hold_s
@@ -318,13 +317,12 @@ def test_view_has_a_label_as_long_as_a_selector_uses_it():
     assert speaker.view.nodes[A].labels == {}
 
 
-def test_what_an_older_speaker_cannot_follow_is_logged_once_with_its_name():
+def test_what_metallbs_speaker_cannot_follow_is_logged_once_with_its_name():
     spread = ad() | {"metadata": ad()["metadata"] | {"annotations": {PLACEMENT: "spread"}}}
     speaker = Speaker(POOL, spread)
     with capture_logs() as lines:
         for members in ((A, B), (A, B, C)):
-            older = Fitness(without_placement=frozenset({B}))
-            speaker.set_members(*members, rules=Rules.SELECTORS, fitness=older)
+            speaker.set_members(*members, rules=Rules.SELECTORS, foreign=frozenset({B}))
     assert [(one["annotations"], one["speakers"]) for one in lines] == [([PLACEMENT], [B])]
 
 

@@ -9,7 +9,7 @@
 | `$ADDRESS,HOST` | this node reaches a host that another one misses |
 | `;probation` | this node has just started, and waits for its probers' answers |
 | `(NODE` | an objection: probes do not pass through that node yet |
-| `(NODE:RANGES:RANGES` | its grounds, as after `%`. To a speaker of 0.10, this names no node |
+| `(NODE:RANGES:RANGES` | its grounds, as after `%` |
 | `)NODE` | an approval: they pass, or cannot judge it |
 
 RANGES are the distances between the bounds of `AddressRanges`, in hex, separated by dots.

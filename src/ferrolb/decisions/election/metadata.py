@@ -4,10 +4,8 @@ All speakers must elect by the same rules, or an address gets two owners or none
 0.16.1 differs from FerroLB: it ignores `preferredNodeSelectors`, and announces a shared address
 even through an advertisement that has `serviceSelectors`.
 
-Each word begins with a sign that has one reader, and older speakers go on reading theirs.
+Each word begins with a sign that has one reader, and a speaker skips the signs it does not know.
 `reports` and `findings` list their signs; `-` and `=` are read here, `>` and `<` in `connections`.
-
-Released functions keep the name `mark` for their parameter with the metadata.
 """
 
 from __future__ import annotations
@@ -22,13 +20,7 @@ MARK: Final = b"ferrolb/1"
 """The first word of a FerroLB speaker's gossip metadata, with the version of its election rules.
 
 A speaker with a higher number supports the earlier rules too. MetalLB's speakers publish no
-metadata, nor do FerroLB releases from before this word was introduced.
-"""
-
-DRAINS: Final = b" +drain"
-"""The gossip metadata flag of a speaker that avoids nodes with terminating endpoints.
-
-Such a speaker also lists its BGP sessions in its metadata. Earlier releases ignore this flag.
+metadata.
 """
 
 MAX_BYTES: Final = 512
@@ -41,13 +33,13 @@ _MORE: Final = b" +more"
 _MARK: Final = re.compile(rb"ferrolb/([1-9][0-9]{0,8})(?: [^ ]+)*")
 
 
-def knows_preferences(mark: bytes) -> bool:
-    """Return whether the speaker with this metadata supports `preferredNodeSelectors`.
+def is_ferrolb(metadata: bytes) -> bool:
+    """Return whether the speaker with this metadata is FerroLB's, and not MetalLB's.
 
     Callers must use only the current members' metadata, and not remember earlier results. Otherwise
     speakers that started at different times could elect different nodes.
     """
-    return _MARK.fullmatch(mark) is not None
+    return _MARK.fullmatch(metadata) is not None
 
 
 def with_lost(metadata: bytes, names: Iterable[str]) -> bytes:
@@ -55,9 +47,9 @@ def with_lost(metadata: bytes, names: Iterable[str]) -> bytes:
     return with_words(metadata, b"-", names)
 
 
-def lost_interfaces(mark: bytes) -> frozenset[str]:
+def lost_interfaces(metadata: bytes) -> frozenset[str]:
     """Return the interfaces that a speaker's gossip metadata lists as unable to send."""
-    return words(mark, b"-")
+    return words(metadata, b"-")
 
 
 def with_sessions(metadata: bytes, sessions: Iterable[str]) -> bytes:
@@ -102,7 +94,7 @@ def with_words(metadata: bytes, sign: bytes, added: Iterable[str]) -> bytes:
 def words(metadata: bytes, sign: bytes) -> frozenset[str]:
     """Return the words of a speaker's gossip metadata that begin with `sign`, without it."""
     found = metadata.split(b" " + sign)[1:]
-    if not found or not knows_preferences(metadata):
+    if not found or not is_ferrolb(metadata):
         return frozenset()
     return frozenset(word.partition(b" ")[0].decode(errors="replace") for word in found)
 

@@ -79,7 +79,7 @@ def faults_to_relay(
         for fault in report.findings.faults
         if fault.is_confirmed and (fault.cause is FaultCause.PROBES or not report.has_api)
     ]
-    able = {name for name, report in reports.items() if report.has_api and report.knows_serving}
+    able = {name for name, report in reports.items() if report.has_api}
     faulty = {name for name, _ in found}
     reporter = min(able - faulty, default=None)
     if node != reporter:

@@ -44,7 +44,7 @@ def awaits_probes(
     if held:
         return ips is None or any(each.concerns(ips) for each in held)
     facts = decisions.facts.get(node)
-    return facts is not None and facts.fails_probation  # a speaker of 0.10 holds back all
+    return facts is not None and facts.fails_probation  # its report names no addresses
 
 
 def probation_lines(

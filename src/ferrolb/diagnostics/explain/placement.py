@@ -96,5 +96,5 @@ def _ignored_placement_finding(
     return of_layer2.PLACEMENT_NOT_IN_FORCE(
         service=service.key,
         annotations=[name for name, is_made in used.items() if is_made],
-        older=sorted(view.foreign | view.fitness.without_placement),
+        older=sorted(view.foreign),
     )

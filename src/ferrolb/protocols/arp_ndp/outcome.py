@@ -106,17 +106,7 @@ class Claimed:
     suppression, RFC 9161), but it neither announces nor defends that host's address."""
 
 
-@dataclass(frozen=True, slots=True)
-class Found:
-    """Another host has an address that this node is probing before it announces it."""
-
-    ip: IPAddress
-    mac: MacAddress
-    is_answer: bool = False
-    """The frame is only a reply, which a switch may have sent on the host's behalf."""
-
-
-type Outcome = Reply | Drop | Claimed | Found
+type Outcome = Reply | Drop | Claimed
 
 type Group = tuple[int, IPv6Address]
 """An NDP multicast membership: the interface's index and the solicited-node group."""

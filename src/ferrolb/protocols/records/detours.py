@@ -10,8 +10,7 @@ The speaker retries every second with a different relay. The receiver replies th
 arrived: by TCP or through the relay. Both then send each message by UDP and by that detour, until
 UDP is faster in both directions.
 
-The relay and the target both need protocol number 3. A member suspected of having crashed gets no
-detoured messages.
+A member suspected of having crashed gets no detoured messages.
 """
 
 from __future__ import annotations
@@ -61,7 +60,7 @@ class Detours:
         self._blocked: set[NodeName] = set()  # their latest acknowledgement took a detour
 
     def set_members(self, names: Iterable[NodeName]) -> None:
-        """Set the other speakers that know detours, and that the gossip does not suspect."""
+        """Set the other speakers that keep records, and that the gossip does not suspect."""
         self._members = {_id(name): name for name in names}
         known = {*self._members.values()}
         self._via = {name: via for name, via in self._via.items() if {name, via} <= known}

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.net import FrameDriver
     from ferrolb.platform.runtime import Health
     from ferrolb.platform.telemetry import SpeakerMetrics
-    from ferrolb.protocols.arp_ndp import Claimed, DropReason, Found
+    from ferrolb.protocols.arp_ndp import Claimed, DropReason
 
 _FRAMES: Final = "packet sockets"
 _HEALTH_S: Final = 5.0
@@ -58,12 +58,6 @@ class FrameObserver:
     def dropped(self, reason: DropReason) -> None:
         """Count an ARP or NDP frame that was not answered, by reason."""
         self._metrics.frame_dropped(reason.value)
-
-    def found(self, found: Found) -> None:
-        """Do nothing when a host answers an ARP or NDP probe.
-
-        The failover logic needs these answers, but gets them directly from the `Announcer`.
-        """
 
     def stalled(self) -> None:
         """Do nothing when this process was frozen so long that its addresses may have moved.

@@ -84,7 +84,7 @@ def test_a_remaining_advertisement_applies_at_once_unless_all_speakers_would_wai
     assert announcers(replace(view, members=None)) == {100: A}
     assert announcers(view_after(before.kept_private(), ads=[ON_A])) == {100: A}
     assert announcers(replace(view, former=(view.former[0].kept_private(),))) == {100: A}
-    assert announcers(replace(view, rules=Rules.SELECTORS)) == {100: B, 100 + HOLD_S: A}
+    assert announcers(replace(view, rules=Rules.SELECTORS)) == {100: B, 102.5: A}
 
 
 @pytest.mark.parametrize(("sharing", "first"), [(None, B), ("key", A)])

@@ -36,11 +36,6 @@ N1, N2, N3 = NODES[:3]
 THREE = ("10.20.30.1", "10.20.30.2", "10.20.30.3")
 SPREAD, IN_SUBNET = {"placement": "spread"}, {"nodes": "in-subnet"}
 NEW = Report(protocol=PROTOCOL)
-OLDER = {
-    "MetalLB": b"",
-    "FerroLB without reports": MARK,
-    "FerroLB without placement": MARK + b" +failback +report",
-}
 
 
 def annotated(annotations, name="ad", **spec):
@@ -75,18 +70,16 @@ def test_the_kth_addresses_of_both_families_form_a_part():
     ]
 
 
-@pytest.mark.parametrize("mark", OLDER.values(), ids=OLDER)
-def test_one_address_of_each_family_elects_as_older_speakers_do(mark):
+def test_one_address_of_each_family_elects_as_metallb_does():
     for number in range(1, 30):
         service = having(f"10.20.30.{number}", f"2001:db8::{number}")
-        assert leaders(cluster(), service) == leaders(cluster(marks={N1: mark}), service)
+        assert leaders(cluster(), service) == leaders(cluster(marks={N1: b""}), service)
 
 
-@pytest.mark.parametrize("mark", OLDER.values(), ids=OLDER)
-def test_beside_an_older_speaker_nothing_new_counts(mark):
+def test_beside_metallb_no_placement_counts():
     subnets = {N2: "10.20.30.0/24"}
-    view = cluster(annotated(SPREAD | IN_SUBNET), marks={N1: mark}, subnets=subnets)
-    assert view.fitness.without_placement == {N1}
+    view = cluster(annotated(SPREAD | IN_SUBNET), marks={N1: b""}, subnets=subnets)
+    assert view.foreign == {N1}
     assert leaders(view, having(*THREE)) == leaders(cluster(), having(THREE[0]))
     verdict = decide(having(*THREE), ends(N1), view, node=N1).verdict
     assert (len(verdict.order), verdict.failback_s) == (5, 0)
@@ -232,5 +225,5 @@ def test_a_guest_that_changes_its_address_is_not_announced_before_it_is_checked_
     assert leader(view, guest("good", THREE[0])) is None
 
 
-def test_no_guest_is_announced_beside_an_older_speaker():
-    assert not announced(guest("good", THREE[1]), marks={N1: MARK})[1]
+def test_no_guest_is_announced_beside_metallb():
+    assert not announced(guest("good", THREE[1]), marks={N1: b""})[1]

@@ -26,7 +26,7 @@ MAX_BYTES = 512
 
 IP = "10.20.30.1"
 FIRST, SECOND, THIRD = elect(ip_address(IP), (A, B, C), scores={})
-METALLB, EARLIER = b"", MARK
+METALLB = b""
 THERE = frozenset({"there"})
 CARD = FailedInterface(name="eth1", segments=THERE, networks=(ip_network("10.20.30.0/28"),))
 WELL, STARTING, CUT_OFF = Report(), Report(is_starting=True), Report(failed=(CARD,))
@@ -60,12 +60,10 @@ def elected(*reports, advertisement=None, resting=(), service=None, endpoints=No
         ((CUT_OFF, CUT_OFF, CUT_OFF), 1),
         ((WELL, CUT_OFF, ATTACHED), 1),
         ((CUT_OFF, METALLB, WELL), 3),
-        ((CUT_OFF, WELL, EARLIER), 1),
         ((STARTING, WELL, WELL), 2),
         ((STARTING, STARTING, STARTING), 1),
         ((STARTING, CUT_OFF, CUT_OFF), 1),
         ((STARTING, WELL, METALLB), 1),
-        ((STARTING, WELL, EARLIER), 1),
     ],
 )
 def test_the_first_node_that_can_serve_is_elected_if_all_know_the_rule(reports, place):

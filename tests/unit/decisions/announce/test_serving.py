@@ -31,7 +31,7 @@ UP = frozenset({session_id("router", 4)})
 STATES = ("healthy", "arriving", "terminating", "maintenance", "starting", *FaultStage)
 
 
-def situation(a, b, **of_b):
+def situation(a, b, *, is_metallb=False, **of_b):
     """Return the endpoints and the view if nodes A and B are in these states."""
     states, metadata = {A: a, B: b}, {}
     for node, state in states.items():
@@ -40,11 +40,12 @@ def situation(a, b, **of_b):
         report = Report(
             protocol=PROTOCOL,
             is_starting=state == "starting",
-            knows_serving=True,
             keeps_connections=node == A,
             findings=findings,
         )
         metadata[node] = with_report(MARK, replace(report, **of_b) if node == B else report)
+    if is_metallb:
+        metadata[B] = b""
     arriving, ending = (frozenset(n for n in states if states[n] == s) for s in STATES[1:3])
     endpoints = replace(
         ends(A, B), arriving=arriving, terminating=ending, unready=ending, is_draining=bool(ending)
@@ -89,8 +90,8 @@ def test_a_draining_node_keeps_its_route_if_a_move_would_break_connections(
 
 
 @pytest.mark.parametrize("state", ["arriving", FaultStage.AVOIDED])
-def test_no_route_waits_beside_an_older_speaker(state):
-    assert routing(state, "healthy", knows_serving=False) == {A, B}
+def test_no_route_waits_beside_metallb(state):
+    assert routing(state, "healthy", is_metallb=True) == {A, B}
 
 
 @pytest.mark.parametrize(
@@ -99,7 +100,7 @@ def test_no_route_waits_beside_an_older_speaker(state):
         ({}, True, True),
         ({}, False, False),
         ({"keeps_connections": True}, True, False),
-        ({"knows_serving": False}, True, False),
+        ({"is_metallb": True}, True, False),
     ],
 )
 def test_a_draining_node_keeps_the_address_if_a_move_would_break_connections(

@@ -17,7 +17,6 @@ from ferrolb.decisions.config import BgpConfig
 from ferrolb.decisions.election import (
     CURRENT_RULES,
     METALLB_RULES,
-    Rules,
 )
 from ferrolb.model import BgpAdvertisement, BgpPeer, Endpoints, Fitness, L2Advertisement, Node
 
@@ -91,13 +90,8 @@ def test_the_nodes_that_suit_all_or_else_the_oldest(homes, nodes, warned):
     ] == warned
 
 
-def test_beside_an_older_speaker_each_goes_by_its_own_endpoints():
+def test_beside_metallb_each_goes_by_its_own_endpoints():
     assert Cluster("1", "2").candidates(replace(VIEW, rules=METALLB_RULES)) == ["1", "2"]
-
-
-def test_beside_a_speaker_of_0_8_the_oldest_decides_even_without_a_node():
-    view = replace(VIEW, rules=CURRENT_RULES & ~Rules.SERVABLE_SHARERS)
-    assert Cluster("4", "*").candidates(view) == ["", ""]
 
 
 def test_a_node_that_still_starts_does_not_draw_the_other_service():

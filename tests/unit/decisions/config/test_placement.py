@@ -61,7 +61,7 @@ def test_a_misspelt_name_is_reported_and_has_no_effect(key, meant):
 @pytest.mark.parametrize("annotations", [{}, {FAILBACK: "immediate"}])
 def test_a_written_failback_differs_from_the_default(annotations):
     view = make_view(annotated(annotations))
-    assert view.eligibility(view.advertisements_of_pool("p")).has_failback_rule is bool(annotations)
+    assert view.eligibility(view.advertisements_of_pool("p")).asks_for_failback is bool(annotations)
 
 
 def test_only_a_written_failback_evens_out_a_spread():

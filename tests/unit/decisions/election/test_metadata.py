@@ -3,17 +3,14 @@ import pytest
 from ferrolb.decisions.connections import ForwardingInterface, Offer, offer_word, with_offer
 from ferrolb.decisions.connections.offers import read_offer
 from ferrolb.decisions.election import (
-    DRAINS,
     MARK,
     PROTOCOL,
     Findings,
     Report,
     Rules,
-    common_rules,
     completed,
-    fitness_of,
+    is_ferrolb,
     is_shortened,
-    knows_preferences,
     lost_interfaces,
     protocol_of,
     read_report,
@@ -29,20 +26,20 @@ SESSIONS = {f"{number:08x}" for number in range(100)}
 
 @pytest.mark.parametrize("mark", [MARK, b"ferrolb/1", b"ferrolb/2", b"ferrolb/10"])
 def test_this_version_and_later_ones_know_preferences(mark):
-    assert knows_preferences(mark)
+    assert is_ferrolb(mark)
 
 
 @pytest.mark.parametrize(
     "mark", [b"", b"ferrolb", b"ferrolb/", b"ferrolb/0", b"ferrolb/1\n", b"other/1", b"\xff" * 512]
 )
 def test_whoever_says_nothing_or_something_else_does_not(mark):
-    assert not knows_preferences(mark)
+    assert not is_ferrolb(mark)
 
 
 def test_a_mark_names_lost_interfaces_and_says_all_else_as_before():
     told = with_lost(MARK, {"eth1", "br-lan.10"})
     assert lost_interfaces(told) == {"eth1", "br-lan.10"}
-    assert knows_preferences(told)
+    assert is_ferrolb(told)
     assert lost_interfaces(MARK) == lost_interfaces(b"other -eth1") == frozenset()
 
 
@@ -53,19 +50,17 @@ def test_a_mark_with_too_many_interfaces_names_what_finds_room():
 
 
 def test_sessions_and_lost_interfaces_share_a_mark_that_stays_within_the_limit() -> None:
-    base = with_lost(MARK + DRAINS, {"eth1"})
+    base = with_lost(MARK, {"eth1"})
     assert working_sessions(with_sessions(base, {"0a", "0b"})) == {"0a", "0b"}
     full = shortened(with_sessions(base, SESSIONS))
     assert len(full) <= 512
     assert lost_interfaces(full) == {"eth1"}
     assert Rules.DRAINING in rules_of(full)
-    for older in (b"", MARK, b"ferrolb/2 -drain"):
-        assert Rules.DRAINING not in rules_of(older)
 
 
 def long_mark(**report):
     report = Report(protocol=PROTOCOL, segments=frozenset({"0a0b0c0d"}), **report)
-    return with_report(MARK + DRAINS, report, sessions=SESSIONS)
+    return with_report(MARK, report, sessions=SESSIONS)
 
 
 @pytest.mark.parametrize("length", range(505, 525))
@@ -89,21 +84,6 @@ def test_the_records_complete_a_mark_but_the_gossip_says_whether_it_has_started(
 def test_a_mark_stands_alone_if_it_fits_or_the_records_lack_it():
     assert completed(MARK, long_mark()) == MARK
     assert completed(shortened(long_mark()), b"") == shortened(long_mark())
-
-
-def test_release_0_5_reads_that_we_place_addresses_but_neither_ping_nor_stand_in_its_way():
-    name, *words = shortened(long_mark()).split()
-    assert name == b"ferrolb/1"
-    assert {b"+drain", b"+report", b"+place", b"#8"} <= set(words)
-    assert {b"+standin", b"+failback"}.isdisjoint(words)
-
-
-def test_beside_release_0_5_subnets_count_and_failback_does_not():
-    old = b"ferrolb/2 +drain +failback +place +report +standin @0a0b0c0d"
-    mixed = fitness_of({"n1": long_mark(), "n2": old})
-    assert set(mixed.subnets) == {"n1", "n2"}
-    assert Rules.FAILBACK not in common_rules([long_mark(), old])
-    assert all(Rules.FAILBACK in common_rules([mark]) for mark in (old, long_mark()))
 
 
 @pytest.mark.parametrize("word", [b"", b" #", b" #x", b" #-1", b" #\xff", b" #" + b"9" * 400])

@@ -41,8 +41,6 @@ WORDS = {
     "+pods": Report(has_pod_routes=True),
     "+kubelet": Report(has_kubelet=True),
     "+noapi": Report(has_api=False),
-    "+serve": Report(knows_serving=True),
-    "+lanes": Report(knows_lanes=True),
     "+judge": Report(judges_probation=True),
     "+keep": Report(keeps_connections=True),
     "+cordon": Report(cordon_is_maintenance=True),
@@ -67,7 +65,7 @@ WORDS = {
 @pytest.mark.parametrize("word", WORDS)
 def test_a_word_is_written_and_read(word):
     metadata = with_report(MARK, WORDS[word])
-    assert set(metadata.split()) == {*MARK.split(), b"+report", b"+place", word.encode()}
+    assert set(metadata.split()) == {*with_report(MARK, Report()).split(), word.encode()}
     assert read_report(metadata) == WORDS[word]
     assert lacks_api(metadata) == (word == "+noapi")
 
@@ -86,15 +84,9 @@ def test_a_node_is_named_by_its_crc_32():
 
 @pytest.mark.parametrize(("all_know", "named"), [(True, {"n1"}), (False, set())])
 def test_findings_count_only_if_all_speakers_elect_by_them(all_know, named):
-    troubled = Report(knows_serving=True, is_unproven=True, findings=Findings(faults={FAULT}))
-    reports = {"n1": troubled, "n2": Report(knows_serving=all_know)}
-    fitness = fitness_of({node: with_report(MARK, each) for node, each in reports.items()})
+    troubled = Report(is_unproven=True, findings=Findings(faults={FAULT}))
+    fitness = fitness_of({"n1": with_report(MARK, troubled), "n2": MARK if all_know else b""})
     assert set(fitness.faults) == fitness.unproven == named
-
-
-@pytest.mark.parametrize("older", [b"", MARK], ids=["MetalLB", "FerroLB"])
-def test_the_speakers_that_prevent_placement_are_named(older):
-    assert fitness_of({"n1": with_report(MARK, Report()), "n2": older}).without_placement == {"n2"}
 
 
 @pytest.mark.parametrize("older", [0, 1])

@@ -17,6 +17,7 @@ from tests.unit.diagnostics.explain.annotated_objects import (
 )
 from tests.unit.diagnostics.explain.saved_objects import (
     ETH1,
+    METALLB,
     OURS,
     SECOND,
     facts,
@@ -78,9 +79,12 @@ def test_two_nodes_with_one_of_the_addresses_are_found(ask):
     assert (answer["code"], "for 10.0.0.8," in answer["verdict"]) == ("severalAnnouncers", True)
 
 
-def test_older_speaker_is_named_as_the_reason_for_one_node(ask):
-    answer = ask([*MODERN, WEB, facts("n2")], "explain", "default/web")
-    assert (answer["code"], "speakers of n2" in answer["verdict"]) == ("placementNotInForce", True)
+def test_metallbs_speakers_are_named_as_the_reason_for_one_node(ask):
+    answer = ask([*METALLB, lan(), WEB], "explain", "default/web")
+    assert (answer["code"], "speakers of n1, n2" in answer["verdict"]) == (
+        "placementNotInForce",
+        True,
+    )
 
 
 @pytest.mark.parametrize(
@@ -99,7 +103,7 @@ def test_spread_without_gossip_is_named(ask):
     assert ask(objects, "explain", "default/web")["code"] == "placementNotInForce"
 
 
-def test_older_speaker_is_named_as_the_reason_for_one_address(ask):
+def test_metallbs_speakers_are_named_as_the_reason_for_one_address(ask):
     wants = annotated(holding("web", "10.0.0.8"), address_count="2")
     answer = ask([*MODERN, wants, facts("n2")], "explain", "default/web")
     assert (answer["code"], '"n2"' in answer["verdict"]) == ("AddressesMissing", True)

@@ -46,7 +46,7 @@ def test_an_ack_is_reported_once_and_an_accused_member_is_told(member, state, ki
     accusations = [kind(incarnation=1, node=PEER, sender="n1") for kind in kinds]
     for accusation in accusations:
         receive(member, accusation)
-    member.ping(PEER, now=NOW)
+    member.ping(PEER)
     (ping,) = sent(member)
     (event,) = receive(member, Ack(sequence=ping.sequence))
     assert (type(event), event.member.name, event.member.state) == (MemberHeard, PEER, state)
@@ -56,20 +56,20 @@ def test_an_ack_is_reported_once_and_an_accused_member_is_told(member, state, ki
 
 @pytest.mark.parametrize("name", ["n1", "unknown"])
 def test_only_other_known_members_are_pinged(member, name):
-    member.ping(name, now=NOW)
+    member.ping(name)
     assert sent(member) == []
 
 
 def test_the_oldest_unanswered_ping_is_forgotten(member):
     for _ in range(PINGS_MAX + 1):
-        member.ping(PEER, now=NOW)
+        member.ping(PEER)
     first, second, *_ = sent(member)
     assert not receive(member, Ack(sequence=first.sequence))
     assert receive(member, Ack(sequence=second.sequence))
 
 
 def test_an_ack_from_a_former_address_does_not_count(member):
-    member.ping(PEER, now=NOW)
+    member.ping(PEER)
     (ping,) = sent(member)
     receive(member, Dead(incarnation=1, node=PEER, sender=PEER))
     receive(member, replace(claim(3), node=PEER))

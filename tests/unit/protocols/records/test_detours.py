@@ -76,7 +76,7 @@ def test_a_silent_speaker_gets_one_connection_a_second():
     assert sum(packet.is_tcp for packet in sent) == 5
 
 
-def test_an_older_speaker_gets_only_what_it_can_read():
+def test_a_speaker_outside_the_members_gets_no_detour():
     every = channels("n1", "n2", "n3")
     every["n1"].detours.set_members(["n3"])
     _, sent = exchange(every, lambda *_: False, now=0)

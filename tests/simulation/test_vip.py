@@ -4,12 +4,15 @@ from itertools import combinations, combinations_with_replacement, permutations
 from math import inf
 
 import pytest
+from tests.support.ownership.firewall import Rule
 from tests.support.ownership.planted import VIP_FAULTS
 from tests.support.ownership_pairs import ROLES, Case, case_of
 from tests.support.ownership_world import GATEWAY_MAC, Network, Setup, time_to_move
 from tests.support.repetitions import variants
 from tests.support.vip_pairs import VIP_EVENTS, case_at, faults_of
-from tests.support.vip_world import LIFETIME_S, VIP, VipWorld
+from tests.support.vip_world import LIFETIME_S, VIP, VIP6, VipWorld
+
+from ferrolb.decisions.election import PREVIOUS_RELEASE, PROTOCOL
 
 
 def started(*, is_routed=False, **setup):
@@ -224,3 +227,70 @@ def test_with_bgp_each_ready_node_has_it_and_the_last_one_keeps_it():
         world.strike(node, "no_endpoint")
         world.run(3.5)
     assert world.holders == nodes[-1:]
+
+
+BOTH = (VIP, VIP6)
+
+
+def started_with(addresses, **setup):
+    """Return the world, and its nodes with the holder first."""
+    world = VipWorld(Setup(**setup))
+    world.vips = dict.fromkeys(world.nodes, addresses)
+    world.start().run(5)
+    return world, sorted(world.nodes.values(), key=lambda node: node not in world.holders)
+
+
+def restart_and_expect_no_move(world, node, addresses):
+    holders = world.holders
+    world.restart_speaker(node, 2.0)
+    for _ in range(200):
+        world.run(0.05)
+        assert [world.holders_of(ip) for ip in addresses] == [holders] * len(addresses)
+
+
+def fail_over_through_all(world):
+    """Let the holder's server end, until each node has had its addresses."""
+    effects = []
+    for _ in range(len(world.nodes) - 1):
+        (holder,) = world.holders
+        world.strike(holder, "killed", 4.0 * (len(world.nodes) - 1 - len(effects)))
+        effects.append(holder)
+        world.run(1.5)
+        (successor,) = world.holders
+        assert successor not in effects
+        for _ in range(50):
+            assert all(world.holders_of(ip) == [successor] for ip in world.vips[successor.name])
+            world.run(0.05)
+    assert world.doubles == []
+    world.run(5)
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["holder first", "holder last"])
+@pytest.mark.parametrize("has_failovers", [False, True])
+def test_both_families_stay_together_through_an_upgrade_and_a_rollback(order, has_failovers):
+    world, nodes = started_with(BOTH, protocol=PREVIOUS_RELEASE.vip_protocol)
+    for protocol in (PROTOCOL, PREVIOUS_RELEASE.vip_protocol, PROTOCOL):
+        for node in nodes[::order]:
+            node.protocol = protocol
+            restart_and_expect_no_move(world, node, BOTH)
+            if has_failovers:
+                fail_over_through_all(world)
+    assert world.holders[0].process.machine.records[VIP6].node == world.holders[0].name
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["holder first", "holder last"])
+@pytest.mark.parametrize("first", BOTH, ids=str)
+def test_the_address_moves_while_a_family_is_added_node_by_node(first, order):
+    world, nodes = started_with((first,))
+    for node in nodes[::order]:
+        world.vips[node.name] = BOTH
+        restart_and_expect_no_move(world, node, [first])
+        fail_over_through_all(world)
+
+
+def test_a_node_that_hears_no_udp_gets_the_address_by_a_detour():
+    world, (holder, other) = started_with(BOTH, nodes=2)
+    world.firewall.rules.append(Rule("drop", "udp", "all", "all"))
+    world.strike(holder, "killed")
+    world.run(6)
+    assert world.holders == [other]

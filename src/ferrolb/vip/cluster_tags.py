@@ -21,7 +21,7 @@ class ClusterTags:
     def foreign(self, metadata: bytes) -> list[str]:
         """Return the addresses that a member names, unless one of them is ours.
 
-        Earlier releases name none, and while a family is being added only one is common.
+        A starting member names none, and while a family is being added only one is common.
         """
         words = metadata.decode(errors="replace").split()
         if any(word in self.own for word in words):

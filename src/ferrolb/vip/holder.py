@@ -19,18 +19,23 @@ from __future__ import annotations
 
 from ipaddress import ip_network
 from math import inf
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, assert_never
 
 from ferrolb.decisions.announce import Announce, View
-from ferrolb.decisions.election import MARK, RECORDS, Report, with_report
+from ferrolb.decisions.election import MARK, Report, with_report
 from ferrolb.decisions.failover import (
     AnnounceAgain,
+    Answer,
+    CheckApi,
     Decide,
     Mute,
+    NodeSilent,
     Ownership,
     Probe,
     ReadMetadata,
     Send,
+    SendMetadata,
+    Withdraw,
 )
 from ferrolb.model import (
     AddressEntry,
@@ -124,6 +129,7 @@ class Holder:
             failover_s=failover_s,
             grace_s=lifetime_s + EXPIRY_S,
             shortens_hangs=False,
+            may_split=False,  # nodes differ in their addresses while a family is being added
             budget=budget,
             chance=chance,
             # a node outside the gossip is a claimant of a held address, otherwise a foreign host
@@ -154,8 +160,10 @@ class Holder:
     @property
     def owner(self) -> NodeName | None:
         """The node that owns the virtual IP; None if none is known yet, or BGP is used."""
-        record = self.machine.records.get(self._addresses[0])
-        return None if record is None else record.node
+        # a node that lacks one of the families writes only the other's record
+        records = filter(None, map(self.machine.records.get, self._addresses))
+        latest = max(records, key=lambda record: record.term, default=None)
+        return None if latest is None else latest.node
 
     def is_present(self, node: NodeName) -> bool:
         """Return whether a node's `ferrolb vip` is in the gossip, and not suspected to be dead."""
@@ -167,14 +175,9 @@ class Holder:
         return self.has_started and bool(self.held) and not still_serves
 
     def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
-        """Record the gossip's current members, which include this node.
-
-        The addresses never change, so the record of the first one is enough. Release 0.6 writes no
-        other, and its gossip does not tell it apart.
-        """
+        """Record the gossip's current members, which include this node."""
         self.members = members
-        speakers = {name: member._replace(protocol=RECORDS) for name, member in members.items()}
-        self.machine.on_members(speakers, now=now)
+        self.machine.on_members(members, now=now)
 
     def on_check(self, check: Check, *, now: float) -> None:
         """Record the result of a readiness check of this node's API server."""
@@ -221,7 +224,8 @@ class Holder:
             self.has_started = True
             self.machine.on_decided()
             if self.held and not self._is_routed:
-                self.machine.services.on_reported(self._addresses[0], self.node, now=now)
+                for ip in self.held:
+                    self.machine.services.on_reported(ip, self.node, now=now)
             elif self.owner == self.node:  # the peer that says so may have just been frozen
                 self._yields_until = now + HANDOVER_S
         while self.has_started and now >= self._decide_at:
@@ -257,8 +261,12 @@ class Holder:
                     self._decide_at = now
                 case Decide() | ReadMetadata():
                     self._decide_at = now
+                # A `Withdraw` comes with its `Decide`. There is no API to check, and no node
+                # answers for another. `Peers.join` fetches the metadata of a node that returns.
+                case Withdraw() | CheckApi() | Answer() | SendMetadata() | NodeSilent():
+                    pass
                 case _:
-                    pass  # a `Withdraw` comes with its `Decide`, and there is no API to check
+                    assert_never(action)
         return to_send
 
     def _elect(self, now: float) -> None:

@@ -48,7 +48,7 @@ It is less than `JOIN_S`, so a restarted node is found in time even if it knows 
 """
 
 _STARTING: Final = b"starting"
-"""Earlier releases compare the whole metadata with this, so it cannot name the addresses."""
+"""The whole metadata of a member that cannot take the virtual IP yet."""
 
 _OTHER_KEY: Final = (JoinFailure.MALFORMED, JoinFailure.REMOTE_ERROR)
 _RUNNING: Final = Speaker(PROTOCOL)
@@ -160,14 +160,19 @@ class Peers:
 
     def ping(self, name: NodeName) -> None:
         """Ping a member once."""
-        self._membership.ping(name, now=now())
+        self._membership.ping(name)
         self._driver.wake()
 
-    def send(self, name: NodeName, data: bytes) -> None:
-        """Send a gossip datagram to a node; drop it if the node's address is unknown."""
-        if name in self.addresses:
-            self._membership.send_user(SocketAddress(self.addresses[name], self.port), data)
-            self._driver.wake()
+    def send(self, name: NodeName, data: bytes, *, is_tcp: bool = False) -> None:
+        """Send a gossip message to a node; drop it if the node's address is unknown."""
+        if name not in self.addresses:
+            return
+        address = SocketAddress(self.addresses[name], self.port)
+        if is_tcp:
+            self._membership.send_user_by_tcp(address, data, now=now())
+        else:
+            self._membership.send_user(address, data)
+        self._driver.wake()
 
     def tell_all(self, data: bytes) -> None:
         """Send a gossip datagram to every other member."""

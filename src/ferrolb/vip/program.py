@@ -250,7 +250,7 @@ class _Program:
             self._follow_holder()
         for action in actions:
             if isinstance(action, Send):
-                self._peers.send(action.node, action.data)
+                self._peers.send(action.node, action.data, is_tcp=action.is_tcp)
             else:
                 self._frames.probe_through(
                     action.interface, action.ip, action.mac, is_ordinary=action.is_ordinary

@@ -53,7 +53,7 @@ class Check(Enum):
 class Server(Enum):
     """The state of an API server, the best first.
 
-    The value has its words in the gossip. Release 0.6 reads only the first, and sends no second.
+    The value has its words in the gossip.
     """
 
     READY = ("ready",)

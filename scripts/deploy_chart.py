@@ -35,7 +35,7 @@ def chart_files() -> dict[Path, str]:
     alerts = _alerts()
     metallb = read(CHART / "metallb-values.yaml")[0]
     defaults = read(CHART / "values.yaml")[0]
-    added = added_values(defaults, [read(path)[0] for path in RELEASED_VALUES.glob("*.yaml")])
+    added = added_values(defaults, read(RELEASED_VALUES / "0.4.0.yaml")[0])
     schema = values_schema(defaults, alerts, metallb=metallb, added=added)
     return {
         CHART / "values.schema.json": json.dumps(schema, indent=2) + "\n",

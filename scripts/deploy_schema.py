@@ -166,15 +166,15 @@ def values_schema(
 
 
 def added_values(
-    defaults: dict[str, Any], earlier: list[dict[str, Any]], prefix: str = ""
+    defaults: dict[str, Any], first: dict[str, Any], prefix: str = ""
 ) -> dict[str, Any]:
-    """Return the defaults that one of the earlier charts lacks, by a path such as `speaker.frr`."""
+    """Return the defaults that the first chart lacks, by a path such as `speaker.frr`."""
     added = {}
     for name, default in defaults.items():
-        if any(name not in values for values in earlier):
+        if name not in first:
             added[prefix + name] = default
         elif isinstance(default, dict):
-            added |= added_values(default, [values[name] for values in earlier], f"{prefix}{name}.")
+            added |= added_values(default, first[name], f"{prefix}{name}.")
     return added
 
 

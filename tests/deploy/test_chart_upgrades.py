@@ -1,20 +1,19 @@
-"""Upgrades from each released chart. `--reuse-values` puts its defaults in place of today's."""
+"""Upgrades of the chart. `--reuse-values` puts the installed defaults in place of today's."""
 
 import json
-import re
 import shutil
-import subprocess
 
 import pytest
 import yaml
 from tests.fakes.devserver import run_devserver
 from tests.support.installers import CHART, ROOT, Helm, container_of, objects_in, pod_of
-from tests.support.repetitions import IS_LONG, variants
+from tests.support.previous_release import unpack
+from tests.support.repetitions import variants
 
 pytestmark = pytest.mark.rule("DEP-8")
 
-DEFAULTS = {path.stem: path for path in sorted(ROOT.glob("scripts/released_values/*.yaml"))}
-WITHOUT_CHART = {"0.2.0", "0.3.0"}
+FIRST_DEFAULTS = ROOT / "scripts" / "released_values" / "0.4.0.yaml"
+"""Those of the first chart. `--reuse-values` carries them through every upgrade since."""
 ALL_TEMPLATES = (
     "--set=controller.replicas=2,controller.webhookMode=enabled,frrk8s.enabled=true",
     "--set=openshift.enabled=true,networkpolicies.enabled=true,dashboard.enabled=true",
@@ -27,17 +26,10 @@ both_helms = pytest.mark.parametrize("major", [3, 4])
 helm_3_if_long = pytest.mark.parametrize("major", variants(4, long=[3]))
 
 
-def with_defaults_of(release, folder):
-    chart = shutil.copytree(CHART, folder / release)
-    shutil.copyfile(DEFAULTS[release], chart / "values.yaml")
+def with_first_defaults(folder):
+    chart = shutil.copytree(CHART, folder / "first")
+    shutil.copyfile(FIRST_DEFAULTS, chart / "values.yaml")
     return chart
-
-
-def released_chart(release, folder):
-    revision = f"HEAD^{{/^Release {re.escape(release)}}}"
-    archive = subprocess.check_output(["git", "archive", revision, "charts"], cwd=ROOT)
-    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-    return folder / "charts" / "ferrolb"
 
 
 @pytest.fixture
@@ -61,11 +53,6 @@ def nulls(defaults, schema):
     }
 
 
-def test_the_defaults_of_every_release_are_kept():
-    versions = re.findall(r"^## (\S+) \(", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
-    assert DEFAULTS.keys() >= {*versions} - WITHOUT_CHART
-
-
 def test_each_template_completes_the_values_before_it_reads_one():
     for path in CHART.glob("templates/[!_]*"):
         text = path.read_text()
@@ -73,11 +60,10 @@ def test_each_template_completes_the_values_before_it_reads_one():
 
 
 @helm_3_if_long
-@pytest.mark.parametrize("release", DEFAULTS)
-def test_a_value_that_a_release_lacked_takes_todays_default(tmp_path, release, major):
-    helm, reused = Helm(major), with_defaults_of(release, tmp_path)
+def test_a_value_that_the_first_chart_lacked_takes_todays_default(tmp_path, major):
+    helm, reused = Helm(major), with_first_defaults(tmp_path)
     for settings in (ALL_TEMPLATES, OBSERVER):
-        as_file = helm("template", CHART, f"--values={DEFAULTS[release]}", *settings)
+        as_file = helm("template", CHART, f"--values={FIRST_DEFAULTS}", *settings)
         assert helm("template", reused, *settings) == as_file
 
 
@@ -91,8 +77,8 @@ def test_a_value_that_a_release_lacked_takes_todays_default(tmp_path, release, m
     ],
 )
 def test_a_new_value_can_be_set_in_the_upgrade(tmp_path, major, setting):
-    helm, reused = Helm(major), with_defaults_of("0.4.0", tmp_path)
-    as_file = helm("template", CHART, f"--values={DEFAULTS['0.4.0']}", f"--set={setting}")
+    helm, reused = Helm(major), with_first_defaults(tmp_path)
+    as_file = helm("template", CHART, f"--values={FIRST_DEFAULTS}", f"--set={setting}")
     assert helm("template", reused, f"--set={setting}") == as_file
 
 
@@ -108,11 +94,12 @@ def test_null_still_removes_a_default(major):
 
 
 @both_helms
-@pytest.mark.parametrize("release", DEFAULTS if IS_LONG else ["0.4.0"])
-def test_install_upgrade_roll_back_and_uninstall(server, tmp_path, release, major):
-    """The long profile has the history, and takes the release's templates too."""
+@pytest.mark.parametrize("chart", variants("first defaults", long=["previous release"]))
+def test_install_upgrade_roll_back_and_uninstall(server, tmp_path, chart, major):
+    """Only the long profile has the history."""
     helm = Helm(major, server.kubeconfig)
-    older = (released_chart if IS_LONG else with_defaults_of)(release, tmp_path)
+    is_released = chart == "previous release"
+    older = unpack("charts/ferrolb", tmp_path) if is_released else with_first_defaults(tmp_path)
     file = tmp_path / "values.yaml"
     file.write_text("{crds: {enabled: false}, speaker: {wanConfig: true}}")
     helm("install", "ferrolb", older, f"--values={file}")

@@ -1,14 +1,11 @@
-"""Runs the speaker of another release on one node of a lab, and drops packets there."""
+"""Runs MetalLB's speaker on one node of a lab, and drops packets there."""
 
 import os
-import subprocess
 import sys
 from contextlib import contextmanager
-from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).parents[2]
 OURS = f"{sys.executable} -m ferrolb speaker"
 
 
@@ -26,15 +23,11 @@ def dropping(cluster, node, match):
         cluster.lab.exec(node, ["nft", "delete table inet host"])
 
 
-def beside(other, node, folder):
-    """Return the command that starts MetalLB's speaker, or that of a commit, on one node."""
-    if other != "MetalLB":
-        archive = subprocess.check_output(["git", "archive", other, "src"], cwd=ROOT)
-        subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-        theirs = f"env PYTHONPATH={folder}/src {OURS}"
-    elif programs := os.environ.get("FERROLB_METALLB_DIR"):
-        theirs = f"{programs}/speaker"
-    else:
+def beside_metallb(node):
+    """Return the command that starts MetalLB's speaker on one node, and ours on the others."""
+    programs = os.environ.get("FERROLB_METALLB_DIR")
+    if not programs:
         pytest.skip("FERROLB_METALLB_DIR names no folder with MetalLB's speaker")
+    theirs = f"{programs}/speaker"
     script = f'case "$*" in *--node-name={node}*) exec {theirs} "$@";; esac; exec {OURS} "$@"'
     return "sh", "-c", script, "speaker"

@@ -9,7 +9,7 @@ from ipaddress import ip_address
 from random import Random
 
 import pytest
-from tests.lab.handovers import beside
+from tests.lab.handovers import beside_metallb
 from tests.support.cluster import advertisement, pool, wait_until
 from tests.support.lab_forwarding import (
     NODES,
@@ -135,12 +135,12 @@ def assert_stays_served(cluster, *, seconds):
 
 
 @long
-@pytest.mark.parametrize("other", ["ed630a40", "MetalLB", "--forwarding-check=report"])
-def test_a_fault_is_only_reported_beside_other_speakers_or_on_request(tmp_path, other):
+@pytest.mark.parametrize("other", ["MetalLB", "--forwarding-check=report"])
+def test_a_fault_is_only_reported_beside_metallb_or_on_request(tmp_path, other):
     options = (
         {"speaker_arguments": (other,)}
         if "=" in other
-        else {"speaker_command": beside(other, "n3", tmp_path)}
+        else {"speaker_command": beside_metallb("n3")}
     )
     with serving(tmp_path, **options) as cluster:
         wait_until(

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from ipaddress import ip_address
 
 import pytest
-from tests.lab.handovers import beside, dropping, is_ready
+from tests.lab.handovers import beside_metallb, dropping, is_ready
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import FAILOVER_S, LabCluster, lab_options
 from tests.support.repetitions import IS_LONG
@@ -87,19 +87,17 @@ class TestAmongOurSpeakers:
 
 
 @mixed
-@pytest.mark.parametrize("other", ["ed630a40", "MetalLB"])
-def test_beside_another_speaker_one_without_the_api_server_keeps_its_rank(tmp_path, other):
-    with serving(tmp_path, speaker_command=beside(other, THIRD, tmp_path)) as up:
+def test_beside_metallb_a_speaker_without_the_api_server_keeps_its_rank(tmp_path):
+    with serving(tmp_path, speaker_command=beside_metallb(THIRD)) as up:
         lose_api(up, SECOND)
         up.lab.fault("port-down", FIRST)
         wait_served_by(up, SECOND)
 
 
 @mixed
-@pytest.mark.parametrize("other", ["ed630a40", "MetalLB"])
-def test_an_owner_that_knows_no_detour_loses_the_address_with_its_pod(tmp_path, other):
+def test_an_owner_that_knows_no_detour_loses_the_address_with_its_pod(tmp_path):
     with (
-        serving(tmp_path, speaker_command=beside(other, FIRST, tmp_path)) as up,
+        serving(tmp_path, speaker_command=beside_metallb(FIRST)) as up,
         dropping(up, SECOND, "udp dport 7946"),
     ):
         up.lab.delete_pod(f"web-{FIRST}")

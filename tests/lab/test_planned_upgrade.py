@@ -1,16 +1,15 @@
-"""Speakers that differ on cordons and on the failback of `Local` agree on each address's node."""
+"""Speakers of the previous release and of today agree on each address's node."""
 
-import subprocess
 import time
 from contextlib import contextmanager
 from ipaddress import ip_address
 
 import pytest
-from tests.lab.handovers import OURS, ROOT, is_ready
-from tests.nodes.releases import RELEASES
+from tests.lab.handovers import OURS, is_ready
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import LabCluster, assert_kept, lab_options
 from tests.support.lab_judge import PatientJudge
+from tests.support.previous_release import assert_has_run, with_its_source
 
 from ferrolb.decisions.election import elect
 from ferrolb.sandbox.lab import Lab
@@ -21,12 +20,6 @@ NODES = ("n1", "n2", "n3")
 CANDIDATES = (ip_address(f"192.168.100.{host}") for host in range(1, 99))
 LOCAL, CLUSTER, *_ = (ip for ip in CANDIDATES if elect(ip, NODES, scores={}) == NODES)
 """The hash ranks the nodes for both as n1, n2, n3."""
-
-
-def command_of(release, folder):
-    archive = subprocess.check_output(["git", "archive", RELEASES[release], "src"], cwd=ROOT)
-    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-    return f"env PYTHONPATH={folder}/src {OURS}"
 
 
 def serve(cluster):
@@ -48,7 +41,7 @@ def assert_never_answered_twice(judge, since):
 
 
 class Upgrades:
-    """A lab that starts with the speakers of a release, and whose judge sees every answer."""
+    """A lab that starts with the previous release, and whose judge sees every answer."""
 
     def __init__(self, lab, folder):
         self.cluster = LabCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
@@ -77,25 +70,27 @@ class Upgrades:
         for ip in (LOCAL, CLUSTER):
             self.cluster.wait_owner(str(ip), among={"n2"})
         self.cluster.kubectl("annotate", "node", "n1", "ferrolb.io/maintenance-")
-        self.cluster.wait_owner(str(CLUSTER), among={"n1"})
+        for ip in (LOCAL, CLUSTER):
+            self.cluster.wait_owner(str(ip), among={"n1"})
 
 
 @contextmanager
-def upgrades_from(release, folder):
+def upgrades(folder):
     chosen = folder / "command"
-    chosen.write_text(command_of(release, folder))
+    chosen.write_text(" ".join((*with_its_source(folder), OURS)))
     command = ("sh", "-c", f'exec $(cat {chosen}) "$@"', "speaker")
     with Lab.up(lab_options(name="planned", root=folder, speaker_command=command)) as lab:
-        upgrades = Upgrades(lab, folder)
+        upgrading = Upgrades(lab, folder)
+        assert_has_run(folder)
         began = time.monotonic()
-        yield upgrades
-        assert_never_answered_twice(upgrades.judge, began)
-        assert_kept(upgrades.judge)
-        assert not any(upgrades.judge.lost_questions(ip, began) for ip in (LOCAL, CLUSTER))
+        yield upgrading
+        assert_never_answered_twice(upgrading.judge, began)
+        assert_kept(upgrading.judge)
+        assert not any(upgrading.judge.lost_questions(ip, began) for ip in (LOCAL, CLUSTER))
 
 
 def test_one_node_answers_through_an_upgrade_the_new_flag_and_a_rollback(tmp_path):
-    with upgrades_from("0.9.0", tmp_path) as lab:
+    with upgrades(tmp_path) as lab:
         lab.cluster.kubectl("cordon", "n1")
         lab.roll_out(OURS, owners={LOCAL: "n1", CLUSTER: "n1"})
         # a speaker that stops on a cordoned node hands over, and a cordon ranks that node lower
@@ -103,11 +98,9 @@ def test_one_node_answers_through_an_upgrade_the_new_flag_and_a_rollback(tmp_pat
         lab.roll_out(lab.older, owners={LOCAL: "n1", CLUSTER: "n1"})
 
 
-def test_a_local_address_returns_once_the_last_speaker_of_0_10_is_gone(tmp_path):
-    with upgrades_from("0.10.0", tmp_path) as lab:
-        lab.put_n1_into_maintenance_for_a_moment()
-        lab.roll_out(OURS, "n1", "n2", owners={LOCAL: "n2", CLUSTER: "n1"})
-        lab.roll_out(OURS, "n3", owners={LOCAL: "n1", CLUSTER: "n1"})
-        lab.roll_out(lab.older, "n3", owners={LOCAL: "n1", CLUSTER: "n1"})
-        lab.put_n1_into_maintenance_for_a_moment()
-        lab.roll_out(lab.older, "n2", "n1", owners={LOCAL: "n2", CLUSTER: "n1"})
+def test_a_maintenance_moves_the_addresses_in_each_mix_of_an_upgrade_and_a_rollback(tmp_path):
+    with upgrades(tmp_path) as lab:
+        for speaker in (OURS, lab.older):
+            for node in NODES:
+                lab.roll_out(speaker, node, owners={LOCAL: "n1", CLUSTER: "n1"})
+                lab.put_n1_into_maintenance_for_a_moment()

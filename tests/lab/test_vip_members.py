@@ -2,9 +2,10 @@
 
 import json
 import signal
+from itertools import product
 
 import pytest
-from tests.support.installers import ROOT, run
+from tests.support.previous_release import assert_has_run, with_its_source
 from tests.support.repetitions import IS_LONG
 from tests.support.vip_lab import NODES, PATIENT, VIP, VIP6, vip_lab
 
@@ -14,8 +15,6 @@ long = pytest.mark.skipif(not IS_LONG, reason="`make test-long SUITE=vip` runs i
 
 OTHER = "10.99.0.200"
 PAIR = ("n1", "n2")
-WITHOUT_CLUSTER_WORDS = ("258f7030", "ed630a40")
-"""Released commits whose `vip` names no addresses in the gossip."""
 
 
 @pytest.fixture
@@ -112,16 +111,30 @@ def test_a_family_is_added_node_by_node(lab, first, order):
 
 
 @long
-@pytest.mark.parametrize("commit", WITHOUT_CLUSTER_WORDS)
-def test_the_address_moves_both_ways_during_a_rolling_upgrade(lab, commit):
-    run("sh", "-ec", 'git -C "$0" archive "$1" src | tar -xC "$2"', ROOT, commit, lab.folder)
-    start(lab, PAIR, before=("env", f"PYTHONPATH={lab.folder}/src"))
+@pytest.mark.parametrize("order", [1, -1], ids=["holder first", "holder last"])
+def test_the_addresses_move_both_ways_during_an_upgrade_and_a_rollback(lab, order):
+    previous = with_its_source(lab.folder)
+    start(lab, PAIR, before=previous)
     lab.wait_ready(*PAIR)
-    for node in the_pair(lab):
-        assert "certificate_expiry" not in lab.page(node, "/metrics")
-        watch = lab.watch("client", VIP)
-        restart(lab, [node])
-        assert watch.ask() == "ok"
+    assert_has_run(lab.folder)
+    nodes = the_pair(lab)[::order]
+    for before, node in product(((), previous), nodes):
+        holders = lab.holders()
+        watches = [lab.watch("client", ip) for ip in (VIP, VIP6)]
+        restart(lab, [node], before=before)
+        assert [watch.ask() for watch in watches] == ["ok", "ok"]
+        assert lab.holders() == lab.holders(VIP6) == holders
         for _ in PAIR:
             fail_over(lab)
             lab.wait_ready(*PAIR)
+            assert lab.holders(VIP6) == lab.holders()
+
+
+@long
+def test_the_address_moves_while_udp_is_blocked(lab):
+    start(lab, PAIR)
+    lab.wait_ready(*PAIR)
+    chain = "chain input { type filter hook input priority 0; udp dport 7948 drop; }"
+    for node in PAIR:
+        lab.world.run("nft", f"table inet host {{ {chain}; }}", at=node)
+    fail_over(lab)

@@ -13,7 +13,7 @@ import pytest
 from tests.nodes.conftest import IMAGE, PATIENCE, PROGRAMS, ROOT, TAG, running_nodes, wait_installed
 from tests.nodes.metallb_manifests import wait_webhooks
 from tests.nodes.real_metallb import VERSION, install_metallb, needs_metallb, write_metallb_images
-from tests.nodes.releases import ENTRYPOINT, image_of, write_image
+from tests.nodes.releases import PREVIOUS_IMAGE, write_previous_image
 from tests.nodes.services import add_service, addresses
 from tests.nodes.traffic import asked_meanwhile, datagrams_meanwhile, serve_web
 from tests.support.cluster import advertisement, pool, service, wait_until
@@ -121,9 +121,7 @@ SHARED = "203.0.113.20"
 HAS_SELECTORS = tuple(map(int, VERSION[1:].split("."))) >= (0, 16, 2)
 METALLB = {"image": f"quay.io/metallb/speaker:{VERSION}", "command": None}
 OURS = {"image": PROGRAMS["speaker"], "command": None}
-ONE_KEY = "0.9.0"
-"""FerroLB's last release that cannot read MetalLB 0.16.2."""
-EARLIER = {"image": image_of(ONE_KEY), "command": [*ENTRYPOINT, "speaker"]}
+PREVIOUS = {"image": PREVIOUS_IMAGE, "command": ["/speaker"]}
 
 
 def serve_with_selectors(cluster):
@@ -175,15 +173,15 @@ def assert_one_owner(cluster, web, *, has_metallb):
 
 
 @pytest.mark.skipif(VERSION < "v0.16", reason="this MetalLB has no serviceSelectors")
-def test_each_address_has_one_owner_there_and_back_and_on_to_an_earlier_release(tmp_path):
-    archives = write_metallb_images(tmp_path), write_image(tmp_path, ONE_KEY)
+def test_each_address_has_one_owner_there_and_back_and_on_to_the_previous_release(tmp_path):
+    archives = write_metallb_images(tmp_path), write_previous_image(tmp_path)
     with running_nodes(tmp_path, *archives) as cluster:
         install_metallb(cluster)
         web = serve_web(cluster)
         serve_with_selectors(cluster)
         assert_one_owner(cluster, web, has_metallb=True)
         running = dict.fromkeys(NODES, METALLB)
-        for container in (OURS, METALLB, OURS, EARLIER):
+        for container in (OURS, METALLB, OURS, PREVIOUS):
             with asked_meanwhile(cluster, web):
                 for node in NODES:
                     replace_speaker(cluster, node, container)

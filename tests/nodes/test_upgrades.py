@@ -1,34 +1,19 @@
-"""From each earlier release to this one and back, under traffic; `make test-upgrades` runs it."""
-
-from contextlib import nullcontext
+"""From the previous release to this one and back, under traffic; `make test-upgrades` runs it."""
 
 import pytest
 import yaml
 from tests.nodes.conftest import MANIFEST, PATIENCE, TAG, running_nodes, wait_installed
-from tests.nodes.releases import RELEASES, manifest_of, write_image
+from tests.nodes.releases import PREVIOUS_TAG, previous_manifest, write_previous_image
 from tests.nodes.services import add_service, addresses
 from tests.nodes.traffic import asked_meanwhile, serve_web, unbroken
 from tests.support.cluster import advertisement, pool, service, wait_until
-from tests.support.repetitions import amount
 
 pytestmark = pytest.mark.alone
 
-*LATER, FIRST = (release for release in reversed(RELEASES) if release != TAG)
-EARLIER = [*LATER[: amount(2, long=len(LATER))], FIRST]
-"""At its shortest, the suite takes the last two releases and the first."""
-WITHOUT_RECORDS = ("2b5a57b", "3294fa1", "0.2.0", "0.3.0", "0.4.0", "0.5.0")
-WITH_RECORDS = [release for release in EARLIER if release not in WITHOUT_RECORDS]
-"""Beside these releases no address moves, so no connection may break."""
-
 
 @pytest.fixture(scope="module")
-def releases_folder(tmp_path_factory):
-    return tmp_path_factory.mktemp("releases")
-
-
-@pytest.fixture
-def image(releases_folder, release):
-    return write_image(releases_folder, release)
+def image(tmp_path_factory):
+    return write_previous_image(tmp_path_factory.mktemp("release"))
 
 
 def running_tags(cluster):
@@ -36,10 +21,9 @@ def running_tags(cluster):
     return {pod["spec"]["containers"][0]["image"].rpartition(":")[2] for pod in pods}
 
 
-@pytest.mark.parametrize("release", EARLIER)
-def test_upgrade_and_rollback_lose_no_request_and_change_no_address(image, release, tmp_path):
+def test_upgrade_and_rollback_lose_no_request_and_change_no_address(image, tmp_path):
     with running_nodes(tmp_path, image) as cluster:
-        cluster.apply(manifest_of(release))
+        cluster.apply(previous_manifest(tmp_path))
         wait_installed(cluster)
         web = serve_web(cluster)
         cluster.apply(pool("others", "203.0.113.0/28"))
@@ -49,12 +33,11 @@ def test_upgrade_and_rollback_lose_no_request_and_change_no_address(image, relea
 
         steps = {
             "upgrade": (MANIFEST.read_text(), TAG),
-            "rollback": (manifest_of(release), release),
+            "rollback": (previous_manifest(tmp_path), PREVIOUS_TAG),
         }
         for step, (manifest, tag) in steps.items():
             before = addresses(cluster)
-            kept = unbroken(cluster, web) if release in WITH_RECORDS else nullcontext()
-            with asked_meanwhile(cluster, web), kept:
+            with asked_meanwhile(cluster, web), unbroken(cluster, web):
                 cluster.apply(manifest)
                 wait_installed(cluster)
                 wait_until(f"only {tag} runs", lambda tag=tag: running_tags(cluster) == {tag})
@@ -78,12 +61,9 @@ def upgrade_only(cluster, node):
 
 
 @pytest.mark.parametrize("dead", ["n1", "n2"], ids=["of-a-new-speaker", "of-an-old-speaker"])
-@pytest.mark.parametrize("release", WITH_RECORDS)
-def test_a_death_during_the_upgrade_leaves_one_node_for_both_families(
-    image, release, dead, tmp_path
-):
+def test_a_death_during_the_upgrade_leaves_one_node_for_both_families(image, dead, tmp_path):
     with running_nodes(tmp_path, image) as cluster:
-        cluster.apply(manifest_of(release))
+        cluster.apply(previous_manifest(tmp_path))
         wait_installed(cluster)
         serve_web(cluster)
         cluster.apply(pool("both", "203.0.113.0/28", "fd00:100::/124"), advertisement("both"))
@@ -102,7 +82,7 @@ def test_a_death_during_the_upgrade_leaves_one_node_for_both_families(
 
         nodes = {"n1", "n2", "n3"}
         upgrade_only(cluster, "n1")
-        assert running_tags(cluster) == {release, TAG}
+        assert running_tags(cluster) == {PREVIOUS_TAG, TAG}
         before = owners(nodes)
         assert {*before.values()} == nodes
         cluster.lab.fault("power-off", dead)

@@ -224,6 +224,21 @@ def test_plain_http_needs_no_certificates(write):
     assert load_access(write(document("http://127.0.0.1:1")), environ={}).tls is None
 
 
+@pytest.mark.parametrize(
+    "user",
+    [
+        {"token": HIDDEN},
+        {"username": "u", "password": HIDDEN},
+        {"exec": {"command": "x", "apiVersion": "client.authentication.k8s.io/v1beta1"}},
+    ],
+)
+def test_plain_http_gets_no_credentials(write, user):
+    content = document(f"http://u:{HIDDEN}@127.0.0.1:1")
+    content["users"][0]["user"] = user
+    access = load_access(write(content), environ={})
+    assert (access.auth, access.server) == (None, "http://127.0.0.1:1")
+
+
 def meet(client: ssl.SSLContext, shown, folder) -> None:
     """Let the client meet a server that shows this certificate, given with its key."""
     shake_hands(client, serving(shown, folder), name="kubernetes")

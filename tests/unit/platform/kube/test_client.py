@@ -42,7 +42,7 @@ HIDDEN = "s3cr3t"
 def kubeconfig(tmp_path, url, **user):
     content = {
         "current-context": "c",
-        "clusters": [{"name": "k", "cluster": {"server": url}}],
+        "clusters": [{"name": "k", "cluster": {"server": url, "insecure-skip-tls-verify": True}}],
         "users": [{"name": "u", "user": user}],
         "contexts": [{"name": "c", "context": {"cluster": "k", "user": "u", "namespace": "home"}}],
     }
@@ -216,46 +216,46 @@ async def test_proxy_variables_are_not_obeyed(api, monkeypatch):
         await client.get(PATH)
 
 
-async def test_rotated_token_is_read_again_on_401(api, tmp_path):
+async def test_rotated_token_is_read_again_on_401(tls_api, tmp_path):
     token = tmp_path / "token"
     token.write_text("one\n")
-    api.tokens = {"one"}
-    async with connect(kubeconfig(tmp_path, api.url, tokenFile=str(token))) as client:
+    tls_api.tokens = {"one"}
+    async with connect(kubeconfig(tmp_path, tls_api.url, tokenFile=str(token))) as client:
         await client.get(PATH)
         token.write_text("two\n")
-        api.tokens = {"two"}
+        tls_api.tokens = {"two"}
         await client.get(PATH)
         await client.get(PATH)
-    sent = [request.headers["authorization"] for request in api.requests]
+    sent = [request.headers["authorization"] for request in tls_api.requests]
     assert sent == ["Bearer one", "Bearer one", "Bearer two", "Bearer two"]
 
 
-async def test_rotated_token_is_read_again_for_a_watch(api, tmp_path):
+async def test_rotated_token_is_read_again_for_a_watch(tls_api, tmp_path):
     token = tmp_path / "token"
     token.write_text("one")
-    access = load_access(kubeconfig(tmp_path, api.url, tokenFile=str(token)), environ={})
+    access = load_access(kubeconfig(tmp_path, tls_api.url, tokenFile=str(token)), environ={})
     async with ApiClient(access) as client:
-        api.tokens = {"one"}
+        tls_api.tokens = {"one"}
         await client.get(PATH)
         token.write_text("two")
-        api.tokens = {"two"}
+        tls_api.tokens = {"two"}
         async with client.stream_watch(PATH, watch()):
             pass
-    assert api.of_kind("watch")[-1].headers["authorization"] == "Bearer two"
+    assert tls_api.of_kind("watch")[-1].headers["authorization"] == "Bearer two"
 
 
-async def test_token_that_is_refused_is_unauthorized_and_never_shown(api, tmp_path):
-    api.tokens = {"other"}
-    async with connect(kubeconfig(tmp_path, api.url, token=HIDDEN)) as client:
+async def test_token_that_is_refused_is_unauthorized_and_never_shown(tls_api, tmp_path):
+    tls_api.tokens = {"other"}
+    async with connect(kubeconfig(tmp_path, tls_api.url, token=HIDDEN)) as client:
         with pytest.raises(UnauthorizedError) as caught:
             await client.get(PATH)
         shown = f"{caught.value!r} {client!r} {vars(client)!r} {caught.value.__cause__!r}"
     assert HIDDEN not in shown
-    assert api.requests[0].headers["authorization"] == f"Bearer {HIDDEN}"
+    assert tls_api.requests[0].headers["authorization"] == f"Bearer {HIDDEN}"
 
 
-async def test_token_file_that_vanished_is_unreachable(api, tmp_path):
-    config = kubeconfig(tmp_path, api.url, tokenFile=str(tmp_path / "none"))
+async def test_token_file_that_vanished_is_unreachable(tls_api, tmp_path):
+    config = kubeconfig(tmp_path, tls_api.url, tokenFile=str(tmp_path / "none"))
     async with connect(config) as client:
         with pytest.raises(UnreachableError, match="no credentials"):
             await client.get(PATH)

@@ -25,8 +25,14 @@ from ferrolb.platform.kube.login.exec_plugin import Credentials
 pytestmark = pytest.mark.anyio
 
 PATH = SERVICES.path("ns", "a")
+UNVERIFIED = {"insecure-skip-tls-verify": True}
 WATCHES = 9
 """Resources that a controller lists at its start, all at once."""
+
+
+@pytest.fixture
+def api(tls_api):
+    return tls_api
 
 
 class Plugin:
@@ -72,7 +78,7 @@ def configured(plugin, server, cluster=None, **more):
     config = {"apiVersion": plugin.version, "command": "./plugin", "interactiveMode": "Never"}
     content = {
         "current-context": "c",
-        "clusters": [{"name": "k", "cluster": {"server": server, **(cluster or {})}}],
+        "clusters": [{"name": "k", "cluster": {"server": server, **(cluster or UNVERIFIED)}}],
         "users": [{"name": "u", "user": {"exec": {**config, **more}}}],
         "contexts": [{"name": "c", "context": {"cluster": "k", "user": "u"}}],
     }
@@ -107,11 +113,11 @@ async def test_plugin_runs_once_for_all_watches(api, plugin):
 
 async def test_plugin_is_told_of_the_cluster_if_it_asks(api, plugin):
     extension = {"name": "client.authentication.k8s.io/exec", "extension": {"audience": "x"}}
-    cluster = {"tls-server-name": "k", "extensions": [{"name": "other"}, extension]}
+    cluster = UNVERIFIED | {"tls-server-name": "k", "extensions": [{"name": "other"}, extension]}
     async with ApiClient(configured(plugin, api.url, cluster, provideClusterInfo=True)) as client:
         await client.get(PATH)
     told = {"server": api.url, "tls-server-name": "k", "config": {"audience": "x"}}
-    assert plugin.info["spec"]["cluster"] == told
+    assert plugin.info["spec"]["cluster"] == told | UNVERIFIED
 
 
 async def test_refused_token_has_the_plugin_run_again_once(api, plugin, monkeypatch):

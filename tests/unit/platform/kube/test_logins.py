@@ -33,10 +33,20 @@ PATH = SERVICES.path("ns", "a")
 VERSION = "client.authentication.k8s.io/v1"
 
 
+@pytest.fixture
+def api(tls_api):
+    return tls_api
+
+
 def kubeconfig(folder, server, user, cluster=None):
     content = {
         "current-context": "c",
-        "clusters": [{"name": "k", "cluster": {"server": server, **(cluster or {})}}],
+        "clusters": [
+            {
+                "name": "k",
+                "cluster": {"server": server, **(cluster or {"insecure-skip-tls-verify": True})},
+            }
+        ],
         "users": [{"name": "other", "user": {"token": "0123"}}, {"name": "u", "user": user}],
         "contexts": [{"name": "c", "context": {"cluster": "k", "user": "u"}}],
     }

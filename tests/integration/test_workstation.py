@@ -15,9 +15,10 @@ import httpx2
 import pytest
 import yaml
 from tests.integration.users import as_user
-from tests.support.api_server import Kind
+from tests.support.api_server import Kind, wait_served
 from tests.support.checking import ask
 from tests.support.cluster import DEADLINE_S, advertisement, node, pool, running_cluster, service
+from tests.support.frr_k8s_cluster import DEFINITION, frr_definition
 from tests.support.installers import ROOT
 from tests.support.past import FAILOVER, line
 from tests.support.serving import running_ui
@@ -199,6 +200,10 @@ def test_the_documented_roles_suffice_for_all_commands(cluster, tmp_path):
         assert (limited["code"], limited["unknown"]) == (full["code"], full["unknown"]), words
     with running_ui(tmp_path, f"--kubeconfig={theirs}") as ui:
         assert "may not" not in ui.wait_text("moves", "shop/web") + ui.text()
+    cluster.apply(frr_definition())
+    wait_served(cluster.kubeconfig, DEFINITION)
+    gathered = ask("gather", str(tmp_path / "archive.zip"), f"--kubeconfig={theirs}")
+    assert "you may not list frrconfigurations" in gathered.text
 
 
 def test_the_roles_for_people_only_read_and_show_no_secrets():
@@ -207,7 +212,7 @@ def test_the_roles_for_people_only_read_and_show_no_secrets():
         assert not any("aggregate" in label for label in role["metadata"]["labels"])
         for rule in role["rules"]:
             assert set(rule["verbs"]) <= {"get", "list", "watch"}
-            assert not {"secrets", "*"} & set(rule["resources"])
+            assert not {"secrets", "frrconfigurations", "*"} & set(rule["resources"])
             assert "configmaps" not in rule["resources"] or rule["resourceNames"]
 
 

@@ -9,7 +9,9 @@ import msgspec
 from ferrolb.diagnostics.collect.source import CollectError, Listing
 from ferrolb.diagnostics.report import AboutKind
 from ferrolb.platform.kube import (
+    FRR_CONFIGURATIONS,
     ApiError,
+    ApiPath,
     BadAnswerError,
     ForbiddenError,
     ListOptions,
@@ -46,6 +48,9 @@ class ApiSource:
         except NotFoundError:
             return Listing(is_undefined=not query.name)
         except ForbiddenError:
+            # the troubleshooting roles lack this kind, which most clusters do not have
+            if resource is FRR_CONFIGURATIONS and await self._is_undefined(resource):
+                return Listing(is_undefined=True)
             where = f" in {query.namespace}" if query.namespace else ""
             verb = "get" if query.name else "list"
             return Listing(failure=AboutKind.of(f"you may not {verb} ", resource.plural, where))
@@ -60,6 +65,14 @@ class ApiSource:
                 text = f"No API server answers at {self.client.server}: {error}."
                 raise CollectError("noApiServer", text) from error
             return Listing(failure=f"{resource.plural} cannot be read: {error}")
+
+    async def _is_undefined(self, resource: Resource) -> bool:
+        """Ask the discovery, which everybody may read: RBAC refuses unknown kinds too."""
+        try:
+            await self.client.get(ApiPath(f"/apis/{resource.api_version}"))
+        except ApiError as error:
+            return isinstance(error, NotFoundError)
+        return False
 
     async def _list(self, resource: Resource, query: Query) -> Listing:
         options = ListOptions(

@@ -273,7 +273,7 @@ def test_invalid_pool_asked_for_by_name_gives_no_fallback():
 
 @pytest.mark.rule("C-17")
 def test_invalid_pool_takes_nothing_from_a_service_that_names_it():
-    w = World().set_pools(B).apply(make_service(pool="a")).forget_history()
+    w = World().set_pools(B).apply(make_service(pool="a")).wait(2).forget_history()
     w.set_pools(B, invalid=["a"]).wait_out_delay()
     assert (w.ips(), w.writes) == (["10.2.0.0"], [])
     w.set_pools(A, B).wait_out_delay()

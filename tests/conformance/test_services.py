@@ -180,8 +180,8 @@ def test_changed_pool_annotation_moves_the_service(prefix):
 @pytest.mark.rule("S-11")
 def test_unknown_pool_falls_back_to_automatic_assignment():
     w = world().apply(make_service(pool="nowhere"))
-    assert (w.ips(), w.mark()) == (["10.0.0.0"], "pool")
-    assert w.reasons() == ["IPAllocated"]
+    assert (w.wait(1.75).ips(), w.reasons()) == ([], [])
+    assert (w.wait(0.25).ips(), w.mark()) == (["10.0.0.0"], "pool")
     assert w.wait_out_delay().reasons() == ["IPAllocated", "AddressPoolNotFound"]
     assert w.ips() == ["10.0.0.0"]
     w.forget_history().rerun().wait_out_delay()
@@ -197,14 +197,14 @@ def test_unknown_pool_does_not_hinder_a_requested_ip():
 @pytest.mark.rule("S-11")
 def test_service_moves_when_the_pool_it_names_is_created():
     a, b = make_pool("a", "10.1.0.0/24"), make_pool("b", "10.2.0.0/24")
-    w = world(a).apply(make_service(pool="b"))
+    w = world(a).apply(make_service(pool="b")).wait(2)
     assert w.mark() == "a"
     w.forget_history().set_pools(a, b)
     assert w.mark() == "a"
     w.wait_out_delay()
     assert (w.ips(), w.mark()) == (["10.2.0.0"], "b")
     w.set_pools(a).wait_out_delay()
-    assert (w.ips(), w.mark()) == (["10.1.0.0"], "a")
+    assert (w.ips(), w.mark()) == ([], "b")
 
 
 @pytest.mark.rule("S-12")
@@ -350,7 +350,7 @@ def test_refused_service_is_pending_with_the_documented_event():
 def test_named_pool_is_used_and_an_unknown_one_ignored():
     w = world(make_pool("auto"), make_pool("doc-example", "192.168.100.0/24", auto_assign=False))
     w.apply(make_service("named", annotations=legacy(address_pool="doc-example")))
-    w.apply(make_service("unknown", annotations=legacy(address_pool="no-such")))
+    w.apply(make_service("unknown", annotations=legacy(address_pool="no-such"))).wait(2)
     assert (w.ips("named"), w.ips("unknown")) == (["192.168.100.0"], ["10.0.0.0"])
 
 

@@ -272,6 +272,7 @@ def test_kubectl_describe_shows_the_documented_fields(cluster):
     assert fields["Labels"] == "<none>"
     # kubectl apply keeps its own annotation out of the description
     assert set(fields["Annotations"].splitlines()) == {
+        "ferrolb.io/last-addresses: 192.168.100.5",
         "metallb.io/ip-allocated-from-pool: doc-example",
         "metallb.universe.tf/address-pool: doc-example",
     }

@@ -164,7 +164,8 @@ class Client:
         self._admit("POST", path)
         if path.endswith("/selfsubjectaccessreviews"):
             asked = body["spec"]["resourceAttributes"]
-            is_allowed = self._access.allows(asked["verb"], asked["resource"])
+            resource = "/".join(filter(None, (asked["resource"], asked.get("subresource"))))
+            is_allowed = self._access.allows(asked["verb"], resource)
             return encode({"status": {"allowed": is_allowed}})
         return await self._server.create(path, body)
 

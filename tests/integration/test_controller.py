@@ -312,7 +312,8 @@ def test_the_annotation_goes_with_the_address_and_foreign_fields_stay(cluster):
     annotations = cluster.get("service", "web")["metadata"]["annotations"]
     assert annotations["metallb.io/ip-allocated-from-pool"] == "p"
     assert annotations["example.org/note"] == "mine"
-    assert not [name for name in annotations if name.startswith("ferrolb")]
+    assert annotations["ferrolb.io/last-addresses"] == "192.0.2.0"
+    assert len([name for name in annotations if name.startswith("ferrolb")]) == 1
     cluster.kubectl("patch", "service", "web", "-p", '{"spec":{"type":"ClusterIP"}}')
 
     def is_clean():

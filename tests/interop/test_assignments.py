@@ -11,7 +11,7 @@ FerroLB has applied delayed changes, then compares the assigned addresses.
 
 import asyncio
 import os
-from collections import Counter
+from collections import Counter, defaultdict
 from ipaddress import ip_address
 from itertools import permutations
 from pathlib import Path
@@ -55,10 +55,13 @@ class Sequence:
         self.metallb = metallb
         self.world = World().configure(loaded(*metallb.pools.values()))
         self.wishes, self.deleted, self.before = {}, {}, {}
+        self.users = defaultdict(set)
+        """The Services that have had each address."""
 
     async def edit(self, edit):
         """Make an edit for both; return the name of the Service, if it is one."""
         self.before = addresses(self.world)
+        self.note(self.before)
         if isinstance(edit, dict):
             await self.metallb.set_pool(edit)
             self.world.configure(loaded(*self.metallb.pools.values()))
@@ -73,6 +76,11 @@ class Sequence:
             stored = await self.metallb.apply(wish.manifest(name))
             self.world.apply(service_from(decode_service(stored)))
         return name
+
+    def note(self, ips):
+        for name, ip in ips.items():
+            if ip:
+                self.users[ip].add(name)
 
     async def compare(self, edited):
         """Return "equal", or the row that explains the difference, or "unexplained"."""
@@ -90,6 +98,7 @@ class Sequence:
         if row is None:
             facts = edited, self.wishes, self.deleted, self.before, ours, theirs
             print("edited {}: {}\ndeleted {}\nbefore {}\nours   {}\ntheirs {}".format(*facts))  # noqa: T201
+        self.note(ours)
         self.world.services = holding(self.world, theirs)
         for key in self.world.services:
             if ours[str(key)] != theirs[str(key)]:
@@ -106,7 +115,29 @@ class Sequence:
             return Rule.LOCAL_JOINS.words
         if edited in differing and not theirs[edited] and self.has_displaced(edited, ours):
             return REQUESTED_FIRST
-        return ORDER if self.is_another_order(ours, theirs) else None
+        results = self.results_without_memory(ours, theirs)
+        if theirs not in results:
+            return None
+        if ours in results:
+            return ORDER
+        if any(self.has_avoided(name, ours[name], theirs[name]) for name in differing):
+            return Rule.FREED.words
+        is_back = any(
+            not self.before.get(name) and self.is_own(name, ours[name]) for name in differing
+        )
+        return Rule.RECREATED.words if is_back else None
+
+    def is_own(self, name, ip):
+        return name in self.users[ip]
+
+    def has_avoided(self, name, ours, theirs):
+        """Return whether a Service has left MetalLB's choice to another, within the same pool."""
+        is_same_pool = ours.rpartition(".")[0] == theirs.rpartition(".")[0]
+        return is_same_pool and any(
+            make_key(other).namespace != make_key(name).namespace
+            or (other in self.wishes and not self.before.get(other))
+            for other in self.users[theirs] - {name}
+        )
 
     def has_returned(self, name, ip):
         if self.before.get(name) or name not in self.deleted:
@@ -127,8 +158,8 @@ class Sequence:
         is_kept = self.before.get(name) == ours[name] == ip
         return is_kept and left and not any(self.wishes[other].address for other in left)
 
-    def is_another_order(self, ours, theirs):
-        """Return whether our rules give both results, in different orders of the Services."""
+    def results_without_memory(self, ours, theirs):
+        """Return what a new controller assigns, for each order of the Services that have moved."""
         kept = {
             name: ip
             for name, ip in ours.items()
@@ -142,7 +173,7 @@ class Sequence:
             for name in order:
                 world.apply(services[make_key(name)])
             results.append(addresses(world))
-        return ours in results and theirs in results
+        return results
 
 
 async def compare_all(cluster, log):

@@ -26,6 +26,8 @@ REMARK_S = 6.5
 """What another object could mend must last 5 s, with 0.5 s to gather changes before and after."""
 RETURN_S = 6.0
 """Watches find a returned API server within 5 s."""
+NEW_POOL_S = 2.0 + AT_ONCE_S
+"""A pending Service waits 2 s after a new pool, for the rest of the file."""
 TAKEAWAY_S = 5.0
 """A Service keeps an address so long after its pool has lost it."""
 HOLD_S = 7.5 + AT_ONCE_S

@@ -17,6 +17,7 @@ HISTORY = (
     "fact * probes",  # the latest results; probes take turns
     "fact * lanes",
     "gauge * metallb_k8s_client_config_loaded_bool",  # whether any load was free of errors
+    "state controller freedAddresses",
 )
 """These tell what has happened, not what is."""
 

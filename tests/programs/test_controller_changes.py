@@ -5,6 +5,7 @@ from functools import partial
 from tests.programs.cluster import (
     AT_ONCE_S,
     CONTROLLER,
+    NEW_POOL_S,
     REMARK_S,
     TAKEAWAY_S,
     WARNING_S,
@@ -83,7 +84,9 @@ CHANGES = {
         ),
         shows="event Service www Warning OtherLoadBalancerClass",
     ),
-    "a pool": Assigned(spec(POOL, addresses=[f"{IP}/32"]), given={POOL: None} | SPARE_POOL),
+    "a pool": Assigned(
+        spec(POOL, addresses=[f"{IP}/32"]), given={POOL: None} | SPARE_POOL, takes_s=NEW_POOL_S
+    ),
     "an unused pool": Controller(SPARE_POOL, "pool spare availableIPv4=4"),
     "a pool's size": Controller(TWO_ADDRESSES, "pool p availableIPv4=1"),
     "an invalid pool": Controller(
@@ -106,7 +109,7 @@ CHANGES = {
         ),
         lasts_because="the quota refuses a new Service",
     ),
-    "a legacy pool": Assigned(LEGACY_POOL, given={POOL: None} | SPARE_POOL),
+    "a legacy pool": Assigned(LEGACY_POOL, given={POOL: None} | SPARE_POOL, takes_s=NEW_POOL_S),
     "an invalid Community": Controller(
         spec("Community c", communities=[{"name": "x", "value": "y"}]), "state controller Invalid"
     ),

@@ -87,7 +87,7 @@ def work_of(*changes, nodes=5, services=3, **options):
                 await asyncio.sleep(SETTLE_S)
             with counting() as work:
                 cluster.apply(changes[-1])
-                await asyncio.sleep(SETTLE_S)
+                await asyncio.sleep(SETTLE_S + 0.25)  # not at the moment of a periodic task
         return work
 
     return run_programs(main())

@@ -116,7 +116,7 @@ class RuledCluster(Cluster):
 
     @rule()
     def change_leader(self) -> None:
-        freed = self.engine.reuse_delay.entries()
+        freed = self.engine.history.reuse_delay.entries()
         self.restart()
         self.engine.restore_freed(freed, now=self.now)
 
@@ -157,8 +157,8 @@ class RuledCluster(Cluster):
         others = list(self.services.values())
         self.probes += 1
         key = ServiceKey("team", f"probe{self.probes}")
-        self.engine.reuse_delay.expire(self.now)
-        cooling = {one.ip for one in self.engine.reuse_delay.entries()}
+        self.engine.history.reuse_delay.expire(self.now)
+        cooling = {one.ip for one in self.engine.history.reuse_delay.entries()}
         self.apply(several(str(key), count=2, cluster_ips="10.96.0.9"))
         self.come_to_rest()
         probe = self.services[key]

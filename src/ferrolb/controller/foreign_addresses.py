@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from datetime import UTC, datetime, timedelta
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import read_used_addresses
 from ferrolb.model import NodeName, ServiceKey, parse_address
 
 if TYPE_CHECKING:
     from ferrolb.controller.signals import Signals
+    from ferrolb.controller.watches import Watches
     from ferrolb.decisions.assign import Engine
     from ferrolb.platform.kube import Cache, Change, NodeObject, RawObject
+
+STILL_NEW: Final = timedelta(hours=1)
+"""For so long after a Service's creation, what the previous controller chose is replaced too.
+
+During an installation, the controller may restart before any speaker runs.
+"""
 
 
 class NodeAddresses:
@@ -36,6 +44,20 @@ class NodeAddresses:
     def _set(self, name: str, addresses: tuple[str, ...]) -> None:
         parsed = [parse_address(text) for text in addresses]
         self._signals.wake(self._engine.set_node(NodeName(name), parsed))
+
+
+def load_reports(watches: Watches, engine: Engine) -> None:
+    """At takeover, resume replacing new Services' addresses that speakers find to be in use."""
+    # the API writes all times in one format, in UTC
+    since = f"{datetime.now(UTC) - STILL_NEW:%Y-%m-%dT%H:%M:%SZ}"
+    engine.adopt_choices(
+        ServiceKey(obj.metadata.namespace, obj.metadata.name)
+        for obj in watches.services.values()
+        if obj.last_addresses and (obj.metadata.creationTimestamp or "") >= since
+    )
+    for state in watches.speaker_states.values():
+        for ip, mac in read_used_addresses(state.content).items():
+            engine.set_host(ip, mac)
 
 
 def apply_report(change: Change[RawObject], engine: Engine) -> set[ServiceKey]:

@@ -18,6 +18,7 @@ from ferrolb.decisions.config import (
 )
 from ferrolb.decisions.last_valid import Accepted, InForce
 from ferrolb.model import Namespace
+from ferrolb.platform import clock
 from ferrolb.platform.kube import (
     CUSTOM_RESOURCE_DEFINITIONS,
     IP_ADDRESS_POOLS,
@@ -72,13 +73,15 @@ class PoolReport:
         errors: Sequence[ConfigError],
         remarks: Sequence[ConfigRemark],
         missing: Sequence[str] = (),
+        *,
+        rechecks_rules: bool = True,
     ) -> RequeueAfter | None:
         """Publish pool errors and warnings as events and conditions; return any retry delay.
 
         Raises:
             ApiError: the API failed; retry.
         """
-        remarks = (*remarks, *self._rules.remarks())
+        remarks = (*remarks, *self._rules.remarks(rechecks=rechecks_rules))
         self._events.tell((*errors, *remarks))
         return await self._state.report(
             [
@@ -114,14 +117,15 @@ class PoolReconciler:
         self._metrics = metrics
         self._signals = signals
         self._in_force = in_force
+        self._config: PoolConfig | None = None
         self._versions = InForce(POOL_KIND, LEGACY_POOL_KIND, COMMUNITY_KIND)
         self._said = ConfigurationLog(get_logger(controller="PoolReconciler"), metrics)
 
-    async def reconcile(self, _key: str) -> RequeueAfter | None:
-        """Load the pools and report their errors. Raises only if the report fails."""
-        config = self.load()
+    async def reconcile(self, *, reloads: bool) -> RequeueAfter | None:
+        """Report the pools' errors, after loading them again. Raises only if the report fails."""
+        config = self.load() if reloads or self._config is None else self._config
         return await self._report.tell(
-            config.errors, config.remarks, self._watches.definitions.lines()
+            config.errors, config.remarks, self._watches.definitions.lines(), rechecks_rules=reloads
         )
 
     def load(self) -> PoolConfig:
@@ -145,11 +149,12 @@ class PoolReconciler:
         if self._watches.definitions.is_lost(IP_ADDRESS_POOLS):
             config = replace(config, pools=replace(config.pools, is_incomplete=True))
         self._versions.commit(Accepted(pools=config.accepted))
-        concerned = self._engine.set_pools(config.pools)
+        concerned = self._engine.set_pools(config.pools, now=clock.now())
         self._signals.pools_touched(self._engine.pools_touched())
         self._signals.wake(sorted(concerned))
         self._in_force(config.pools)
         self._said.loaded(config.errors, config.remarks)
+        self._config = config
         return config
 
 

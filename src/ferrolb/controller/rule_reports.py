@@ -1,4 +1,4 @@
-"""Stores freed addresses whose reuse is delayed; reports Services that break pool annotations."""
+"""Stores recently freed addresses, and reports Services that break pool annotations."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.config import (
     POOL_KIND,
     ConfigRemark,
-    Freed,
     Issue,
     freed_condition,
     own_annotations,
@@ -21,7 +20,7 @@ from ferrolb.decisions.config import (
 )
 from ferrolb.model import ObjectRef, PoolRule
 from ferrolb.platform import clock
-from ferrolb.platform.kube import contents, service_from
+from ferrolb.platform.kube import allocated_from, contents, service_from
 
 if TYPE_CHECKING:
     from ferrolb.controller.watches import Watches
@@ -40,14 +39,13 @@ class RuleReports:
     def __init__(self, watches: Watches, engine: Engine) -> None:
         self._watches = watches
         self._engine = engine
-        self._is_leading = False
-        self._has_delays = False
+        self._is_leading = self._is_state_late = False
         self._reservations = 0
         # the object is deleted with the Pod of the leader, which is just when it is needed
         self._deleted_state: Json = None
         self._violations: tuple[RuleViolation, ...] = ()
         self._changes = 0
-        self._compared_at = -inf
+        self._saved_at = self._compared_at = -inf
 
     def stand_by(self) -> None:
         """Start tracking when addresses were freed, so that their reuse can be delayed.
@@ -58,14 +56,14 @@ class RuleReports:
         self._watches.services.subscribe(self._on_service)
 
     def set_pools(self, pools: PoolSet) -> None:
-        """Note whether any of these pools delays the reuse of freed addresses, or reserves any."""
+        """Note how many reservations these pools have."""
         self._reservations = len(pools.reserved)
-        self._has_delays = any(pool.rules.reuse_after_s for pool in pools.pools.values())
 
     async def wait(self) -> None:
         """Wait until the controller's ConfigurationState is read, if a pool delays address reuse.
 
-        The previous leader has stored the recently freed addresses there.
+        The previous leader has stored the recently freed addresses there. Without such a pool, they
+        are loaded whenever the object arrives: it must not hold up all assignments.
         """
         if any(
             PoolRule.REUSE_AFTER in own_annotations(pool) for pool in contents(self._watches.pools)
@@ -75,34 +73,40 @@ class RuleReports:
     def lead(self) -> None:
         """On becoming leader, tell the allocator which addresses the previous leader freed.
 
-        Call this before assigning anything, or they could be reused before their pool's delay ends.
+        Call this before assigning anything, or they could be reused too early.
         """
         self._is_leading = True
-        now = clock.now()
-        wall = datetime.now(UTC)
+        self._is_state_late = not self._watches.own_state.synced.is_set()
         for state in (self._deleted_state, *contents(self._watches.own_state)):
-            self._engine.restore_freed(read_freed(state, wall=wall, now=now), now=now)
+            self._load(state)
+
+    def _load(self, state: Json) -> None:
+        now = clock.now()
+        self._engine.restore_freed(read_freed(state, wall=datetime.now(UTC), now=now), now=now)
+
+    def save_in_s(self) -> float | None:
+        """Return the seconds until newly freed addresses should be stored; None without any."""
+        if self._engine.history.changes == self._changes:
+            return None
+        return max(self._saved_at + MIN_INTERVAL_S - clock.now(), 0.0)
 
     def pause_s(self) -> float:
         """Return the seconds to wait before `are_outdated`, which may look at every Service."""
-        if self._engine.reuse_delay.changes != self._changes:
-            return 0.0
         interval_s = max(MIN_INTERVAL_S, self._reservations / _RESERVATIONS_PER_S)
         return max(self._compared_at + interval_s - clock.now(), 0.0)
 
     def are_outdated(self) -> bool:
-        """Return whether freed addresses or pool-rule violations differ from the last report."""
-        if self._engine.reuse_delay.changes != self._changes:
-            return True
+        """Return whether pool-rule violations differ from the last report."""
         # only a reservation can become unmet without a change of its pool
         if not (self._reservations or self._violations):
             return False
         self._compared_at = clock.now()
         return self._engine.violations() != self._violations
 
-    def remarks(self) -> list[ConfigRemark]:
+    def remarks(self, *, rechecks: bool) -> list[ConfigRemark]:
         """Return a warning for each pool annotation, such as a quota, that Services violate."""
-        self._violations = self._engine.violations()
+        if rechecks:
+            self._violations = self._engine.violations()
         namespace = self._watches.namespace
         issues: dict[ObjectRef, list[Issue]] = {}
         for violation in self._violations:
@@ -113,18 +117,21 @@ class RuleReports:
         return [remark for ref, found in issues.items() for remark in remarks_of(ref, found)]
 
     def conditions(self) -> list[Condition]:
-        """Return the status condition that lists freed addresses, if a pool delays their reuse."""
-        reuse_delay = self._engine.reuse_delay
+        """Return the status condition that lists recently freed addresses, if there are any."""
+        history = self._engine.history
         now = clock.now()
-        self._changes = reuse_delay.changes
-        if not self._has_delays:
-            return []
-        reuse_delay.expire(now)
-        return [freed_condition(reuse_delay.entries(), wall=datetime.now(UTC), now=now)]
+        if self._changes != history.changes:
+            self._changes, self._saved_at = history.changes, now
+        history.expire(now)
+        freed = history.freed()
+        return [freed_condition(freed, wall=datetime.now(UTC), now=now)] if freed else []
 
     def _on_state(self, change: Change[RawObject]) -> None:
         if change.new is None and change.old is not None:
             self._deleted_state = change.old.content
+        elif change.new is not None and self._is_state_late:
+            self._is_state_late = False
+            self._load(change.new.content)
 
     def _on_service(self, change: Change[ServiceObject]) -> None:
         """While this controller is not the leader, note the addresses that Services lose.
@@ -132,14 +139,11 @@ class RuleReports:
         Their reuse must be delayed even if the leader dies before it has stored them.
         """
         old, new = change.old, change.new
-        if self._is_leading or not self._has_delays or old is None:
+        if self._is_leading or old is None or not allocated_from(old):
             return
         if new is not None and new.ingress == old.ingress:
             return
         before = service_from(old)
-        now = clock.now()
         kept = () if new is None else addresses_of(service_from(new))
-        lost = (ip for ip in addresses_of(before) if ip not in kept)
-        self._engine.restore_freed(
-            (Freed(ip=ip, service=before.key, at=now) for ip in lost), now=now
-        )
+        lost = [ip for ip in addresses_of(before) if ip not in kept]
+        self._engine.on_lost_elsewhere(before.key, lost, now=clock.now())

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ferrolb.controller.status_conflicts import StatusConflicts
 from ferrolb.decisions.assign import MESSAGE_LIMIT_BYTES, decide_condition
-from ferrolb.model import ServiceKey
+from ferrolb.model import Reason, ServiceKey
 from ferrolb.platform import clock
 from ferrolb.platform.kube import (
     NotFoundError,
@@ -189,8 +189,9 @@ class ServiceReconciler:
                 )
         lasting = self._engine.current_events(outcome.key)
         self._recorder.keep(outcome.key, subject, lasting, is_recorded=True)
-        is_pending = bool(outcome.verdict.text) and not outcome.verdict.is_assigned
-        self._count_pending(outcome.key, is_pending=is_pending)
+        if outcome.verdict.reason is not Reason.AWAITING_POOLS:
+            is_pending = bool(outcome.verdict.text) and not outcome.verdict.is_assigned
+            self._count_pending(outcome.key, is_pending=is_pending)
 
     def _count_resolved(self) -> int:
         """Add the newly resolved duplicate addresses to the metric, and return their number."""
@@ -210,11 +211,12 @@ class ServiceReconciler:
 def _may_use_addresses(obj: ServiceObject) -> bool:
     """Return whether a Service may use or reserve addresses that we have not assigned to it.
 
-    These are external IPs, requested IPs, and those in its status if it has a loadBalancerClass.
+    These are external IPs, requested IPs, the recorded ones of a Service that has none, and those
+    in its status if it has a loadBalancerClass.
     """
     spec = obj.spec
     is_using = spec is not None and (spec.externalIPs or (spec.loadBalancerClass and obj.ingress))
-    return bool(is_using or obj.requested_addresses)
+    return bool(is_using or obj.requested_addresses or (obj.last_addresses and not obj.ingress))
 
 
 def _earlier_requeue(again: RequeueAfter | None, delay_s: float | None) -> RequeueAfter | None:

@@ -189,7 +189,7 @@ def _user_fields_hash(obj: ServiceObject) -> int:
     annotations = {
         name: value
         for name, value in ({} if annotated is None else msgspec.structs.asdict(annotated)).items()
-        if value is not None and name not in ("ip_allocated_from_pool", "fence")
+        if value is not None and name not in ("ip_allocated_from_pool", "fence", "last_addresses")
     }
     return hash(msgspec.json.encode((obj.metadata.uid, obj.spec, annotations)))
 

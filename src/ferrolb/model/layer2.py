@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from enum import StrEnum
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple, NewType
 
@@ -10,9 +11,9 @@ from ferrolb.model.extent import NO_EXTENT, Extent
 from ferrolb.model.text import read_boolean
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
 
-    from ferrolb.model.address import IPInterface
+    from ferrolb.model.address import IPAddress, IPInterface, IPNetwork
     from ferrolb.model.names import NodeName, ServiceKey
     from ferrolb.model.selector import LabelSelector
 
@@ -192,3 +193,33 @@ class L2Advertisement:
     """The routers for replies, each with its subnet; at most one of each IP version."""
     answers_ping: bool = False
     extent: Extent = NO_EXTENT
+
+
+class SubnetAddress(StrEnum):
+    """An address that belongs to a subnet itself. The values complete "the address is"."""
+
+    GATEWAY = "the default gateway of a node"
+    BROADCAST = "the broadcast address of a node's subnet"
+
+    @property
+    def mac(self) -> MacAddress:
+        """What stands for it in reports of addresses that hosts use; no host has this MAC."""
+        return MacAddress(b"\xff" * 6 if self is SubnetAddress.BROADCAST else bytes(6))
+
+    @classmethod
+    def reported_as(cls, mac: bytes | str) -> SubnetAddress | None:
+        """Return what a reported MAC address, also as text, stands for; None for a real host."""
+        return next((role for role in cls if mac in (role.mac, role.mac.hex(":"))), None)
+
+
+def broadcast_addresses(subnets: Collection[IPNetwork]) -> frozenset[IPAddress]:
+    """Return the broadcast addresses of these subnets, unless a wider one has them for hosts.
+
+    IPv6 has none, and neither has a /31 (RFC 3021).
+    """
+    ipv4 = [subnet for subnet in subnets if subnet.version == 4 and subnet.prefixlen < 31]
+    return frozenset(
+        ip
+        for ip in {subnet.broadcast_address for subnet in ipv4}
+        if all(ip == subnet.broadcast_address for subnet in ipv4 if ip in subnet)
+    )

@@ -7,13 +7,14 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, override
 
+from ferrolb.model.address import BadAddress, parse_address
 from ferrolb.model.text import read_boolean
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from datetime import datetime
 
-    from ferrolb.model.address import RequestedAddress
+    from ferrolb.model.address import IPAddress, RequestedAddress
     from ferrolb.model.names import ServiceKey
 
 _STABLE_PREFIX: Final = "metallb.io/"
@@ -35,6 +36,9 @@ PROBES_ANNOTATION: Final = "ferrolb.io/forwarding-probes"
 
 OTHER_PODS_ANNOTATION: Final = "ferrolb.io/share-with-other-pods"
 """If true on all of them, Services share an address whatever their traffic policies and Pods."""
+
+LAST_ADDRESSES_ANNOTATION: Final = "ferrolb.io/last-addresses"
+"""The controller's record of the addresses that a Service has had last. It outlasts the status."""
 
 ADDRESS_ASSIGNED: Final = "ferrolb.io/addressAssigned"
 """The type of the condition that says whether a Service has its address."""
@@ -121,6 +125,8 @@ class Service:
     """The annotations that FerroLB reads, under their full names as written."""
     load_balancer_ip: str = ""
     """`spec.loadBalancerIP` as written."""
+    names_address: bool = False
+    """For speakers, which keep no requests: whether the Service requests specific addresses."""
     cluster_ips: tuple[RequestedAddress, ...] = ()
     """`spec.clusterIPs`, else `spec.clusterIP`; without "None" and empty texts."""
     external_ips: tuple[RequestedAddress, ...] = ()
@@ -178,6 +184,15 @@ class Service:
     def allocated_from(self) -> str | None:
         """The annotation `metallb.io/ip-allocated-from-pool`, None where absent."""
         return self.annotations.get(Annotation.IP_ALLOCATED_FROM_POOL.stable)
+
+    @property
+    def last_addresses(self) -> tuple[IPAddress, ...]:
+        """The readable addresses in `LAST_ADDRESSES_ANNOTATION`, which anybody may have edited."""
+        if not (text := self.annotations.get(LAST_ADDRESSES_ANNOTATION)):
+            return ()
+        items = text.split(",", 2 * MAX_ADDRESS_COUNT)[: 2 * MAX_ADDRESS_COUNT]
+        parsed = (parse_address(item.strip()) for item in items)
+        return tuple(dict.fromkeys(ip for ip in parsed if not isinstance(ip, BadAddress)))
 
     @property
     def addresses_in_status(self) -> tuple[RequestedAddress, ...]:

@@ -80,7 +80,7 @@ async def test_a_takeover_decides_like_a_fresh_start():
         adoption.finish()
         cold, services = new_engine(configured), [*map(service_from, cache.values())]
         cold.adopt(services)
-        assert (warm.usage(), warm.reuse_delay.entries()) == (cold.usage(), ()), seed
+        assert (warm.usage(), warm.history.reuse_delay.entries()) == (cold.usage(), ()), seed
         for now in (0, 9):
             for listed in services:
                 assert decided(warm, listed, now) == decided(cold, listed, now), seed

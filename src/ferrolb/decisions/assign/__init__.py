@@ -1,7 +1,7 @@
 """Decides a Service's addresses and events, and which waiting Services to reconcile next.
 
-Start at `engine`; `decision` has the steps of one pass. `decisions.ipam` tracks who holds which
-address, and the controller reads and writes the objects.
+Start at `engine`; `decision` has the steps of one pass, and `history` what Services had before.
+`decisions.ipam` tracks who holds which address, and the controller reads and writes the objects.
 """
 
 from __future__ import annotations

@@ -36,6 +36,11 @@ LOST_POOLS_TEXT: Final = (
     "pools; install it and apply the IPAddressPools"
 )
 
+LOST_POOL_CAUSE: Final = (
+    "the Service has had an address from it, and so takes none from another pool; create the pool "
+    "again, or name another"
+)
+
 _MAX_USES: Final = 5
 """Most other uses of an address that an event lists; there may be thousands."""
 
@@ -196,6 +201,14 @@ def pool_not_found(pool: PoolName, existing: Collection[PoolName], *, annotation
         "AddressPoolNotFound",
         f"the annotation {annotation} names the address pool {quote_short(pool)}, which does not "
         f"exist, so the annotation is ignored; {explain_name(pool, existing)}",
+    )
+
+
+def pool_lost(pool: PoolName) -> EventNote:
+    """Return the warning that a pending Service has lost the pool that it names."""
+    return _warning_event(
+        "AddressPoolNotFound",
+        f"the address pool {quote_short(pool)} does not exist: {LOST_POOL_CAUSE}",
     )
 
 

@@ -110,7 +110,8 @@ class Filler:
         if destined := self._reserved_or_renumbered_ips(version, beside=self._held_ips[0]):
             return self._add_any(destined)
         request_allocator = self.request_allocator
-        for ip in request_allocator.situation.former:
+        situation = request_allocator.situation
+        for ip in (*situation.former, *situation.recorded):
             is_new = (
                 ip.version == version
                 and ip not in self._held_ips

@@ -31,6 +31,8 @@ class Manifest(NamedTuple):
     load_balancer_class: str
     requested: tuple[IPAddress, ...] = ()
     """Those of its addresses that it asks for itself."""
+    own_pool: PoolName | None = None
+    """The pool that it names, if it has ever had an address from it."""
 
     def is_kept_by(self, service: Service, pools: PoolSet) -> bool:
         """Return whether a Service has the same sharing key, requests and matching pools.
@@ -47,13 +49,20 @@ class Manifest(NamedTuple):
         return _matching_pools(before, pools) == _matching_pools(claim, pools)
 
 
-def manifest_of(service: Service, held: Sequence[IPAddress] = ()) -> Manifest:
+def manifest_of(
+    service: Service, held: Sequence[IPAddress] = (), *, own_pool: PoolName | None = None
+) -> Manifest:
     """Return what to remember of the manifest of a Service that holds these addresses."""
     named = address_request_of(service).ips or service.external_ips
     requested = tuple(ip for ip in held if ip in named)
     labels = service.labels if len(service.labels) <= _MAX_LABELS else None
     return Manifest(
-        service.uid, _request_hash(service), labels, service.load_balancer_class or "", requested
+        service.uid,
+        _request_hash(service),
+        labels,
+        service.load_balancer_class or "",
+        requested,
+        own_pool,
     )
 
 

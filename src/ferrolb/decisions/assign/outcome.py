@@ -25,7 +25,10 @@ class Outcome:
     addresses: tuple[IPAddress, ...]
     """What the status shall hold, IPv4 first; means nothing unless `is_changed`."""
     pool: PoolName | None
-    """The pool to name in the Service's annotation `ip-allocated-from-pool`; None: omit it."""
+    """The pool to name in the Service's annotation `ip-allocated-from-pool`; None: omit it.
+
+    A Service without addresses has it only for the pool that it names and has used.
+    """
     is_changed: bool
     """The status must be written: addresses or annotation differ, or may differ after a write
     whose result is unknown."""

@@ -55,7 +55,9 @@ def remarks_on(
         yield events.link_local(ips)
     wanted = request.requested.pool
     has_pools = situation.reports_missing_pool and bool(pools.pools)
-    if wanted is not None and has_pools and not pools.exists(wanted):
+    if situation.lost_pool is not None and held is None:
+        yield events.pool_lost(situation.lost_pool)
+    elif wanted is not None and has_pools and not pools.exists(wanted):
         name = service.annotation_name(Annotation.ADDRESS_POOL)
         yield events.pool_not_found(wanted, pools.pools, annotation=name)
     marked = request.service.legacy_pool_mark

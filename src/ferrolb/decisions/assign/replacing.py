@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.assign import events
 from ferrolb.decisions.assign.request import request_of
 from ferrolb.decisions.ipam import ForeignUse, UseKind
-from ferrolb.model import EventNote, EventType, PoolRule, Reason, quote
+from ferrolb.model import EventNote, EventType, PoolRule, Reason, SubnetAddress, quote
 
 if TYPE_CHECKING:
     from ferrolb.decisions.assign.decision import Decision
@@ -54,6 +54,11 @@ class Replacer:
         if keys:
             self._avoid(ip)
         return keys
+
+    def adopt(self, key: ServiceKey) -> None:
+        """Treat the addresses that a Service holds as if this controller had chosen them."""
+        if held := self._allocator.allocations.get(key):
+            self._chosen[key] = held.ips
 
     def on_withdrawn(self, ip: IPAddress) -> None:
         """Cancel an address's replacement, as its use by another host is no longer reported."""
@@ -120,9 +125,12 @@ class Replacer:
 
 
 def _address_replaced_event(ip: IPAddress, mac: MacAddress) -> EventNote:
+    why = f"another host, with MAC address {mac.hex(':')}, already uses {quote(ip)}"
+    if role := SubnetAddress.reported_as(mac):
+        why = f"{quote(ip)} is {role}"
     return EventNote(
         EventType.WARNING,
         "AddressReplaced",
-        f"another host, with MAC address {mac.hex(':')}, already uses {quote(ip)}, so the Service "
-        f"gets another address. Take that one out of the address pool, as by {PoolRule.EXCLUDE}",
+        f"{why}, so the Service gets another address. "
+        f"Take that one out of the address pool, as by {PoolRule.EXCLUDE}",
     )

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.assign.address_request import address_request_of
-from ferrolb.decisions.ipam import claim_of
+from ferrolb.decisions.ipam import AsideUse, claim_of
 from ferrolb.model import BadAddress, Family, IPFamilyPolicy, families_of, family_of
 
 if TYPE_CHECKING:
@@ -74,12 +74,18 @@ def request_of(
     *,
     is_patient: bool = False,
     is_promised: Callable[[IPAddress], bool] | None = None,
+    aside: AsideUse = AsideUse.LAST,
 ) -> Request:
     """Parse a Service's IP families, requested addresses and status for address assignment."""
     claim = claim_of(service)
     requested = address_request_of(service, pools, is_patient=is_patient)
-    if requested.is_several or is_promised:
-        claim = replace(claim, takes_several=requested.is_several, is_promised=is_promised)
+    if requested.is_several or is_promised or aside is not claim.aside:
+        claim = replace(
+            claim,
+            takes_several=requested.is_several,
+            is_promised=is_promised,
+            aside=aside,
+        )
     return Request(
         service=service,
         claim=claim,

@@ -71,6 +71,11 @@ class ReuseDelay:
         """Return the recently freed addresses whose last holder was this Service."""
         return tuple(self._by_service.get(key, ()))
 
+    def is_against(self, key: ServiceKey, ip: IPAddress) -> bool:
+        """Return whether an address is free, and its reuse is delayed for another Service."""
+        entry = self._freed.get(ip)
+        return entry is not None and entry.service != key and not self._allocator.holders(ip)
+
     def entries(self) -> tuple[Freed, ...]:
         """Return all recently freed addresses, the oldest first."""
         return tuple(self._freed.values())

@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
+from ferrolb.decisions.ipam import AsideUse
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
@@ -28,6 +30,16 @@ class Situation:
 
     It lost them recently, or held them before it was deleted and created again.
     """
+    recorded: tuple[IPAddress, ...] = ()
+    """Addresses that the Service may have had, with an unknown manifest.
+
+    It gets them back like `former`, but not instead of a pool of higher precedence.
+    """
+    aside: AsideUse = AsideUse.LAST
+    lost_pool: PoolName | None = None
+    """The pool that the Service names and has had an address from, if it no longer exists."""
+    awaits_pools: bool = False
+    """No pool is chosen for the Service yet, because a more suitable one may be about to come."""
     follows_reservation: bool = False
     """The Service is so new that a reservation still replaces the address chosen for it."""
     moves_too: Callable[[ServiceKey], bool] = frozenset[object]().__contains__

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
@@ -12,6 +13,15 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from ferrolb.model import IPAddress, Service
+
+
+class AsideUse(Enum):
+    """When a search takes an address that is set aside for others."""
+
+    LAST = auto()
+    LAST_UNLESS_AWAITED = auto()
+    AT_ONCE = auto()
+    """Like any other free address, as MetalLB does."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,6 +85,7 @@ class Claim:
     load_balancer_class: str = ""
     takes_several: bool = False
     """Whether the Service may have more than one address per IP family."""
+    aside: AsideUse = AsideUse.LAST
     is_promised: Callable[[IPAddress], bool] | None = field(default=None, compare=False)
     """Returns whether a waiting Service requests an address and may have it; searches skip it."""
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.ipam.claim import Claim, Terms
     from ferrolb.decisions.ipam.foreign import ForeignUse, Owner
     from ferrolb.decisions.ipam.pools import PoolState, PoolTable
-    from ferrolb.decisions.ipam.space import AddressSpace
+    from ferrolb.decisions.ipam.space import AddressSpace, SetAside
     from ferrolb.model import IPAddress, PoolName, Port, ServiceKey
 
 
@@ -86,6 +86,7 @@ class _Holder:
     earmarked_for: frozenset[ServiceKey] = frozenset()
     freed_at: float | None = None
     """When the address was freed; None unless the pool's `reuse-after` delay is still running."""
+    aside: SetAside | None = None
 
     @property
     def is_held(self) -> bool:
@@ -96,7 +97,7 @@ class _Holder:
     def is_last_resort(self) -> bool:
         """Whether the address may be assigned, but only when no other is free."""
         is_ours = self.is_held or self.leavers or self.earmarked_for
-        return not is_ours and all(use.is_last_resort for use in self.foreign)
+        return not (is_ours or self.is_free) and all(use.is_last_resort for use in self.foreign)
 
     @property
     def rank(self) -> float:
@@ -122,6 +123,10 @@ class _Holder:
 
     @property
     def is_nobodys(self) -> bool:
+        return self.aside is None and self.is_free
+
+    @property
+    def is_free(self) -> bool:
         return (
             not (self.users or self.leavers or self.provisional or self.foreign)
             and not self.earmarked_for
@@ -189,6 +194,11 @@ class Occupancy:
         """Return the Services that have lost the right to the address, but keep it for now."""
         holder = self._holders.get(ip)
         return frozenset() if holder is None else holder.provisional
+
+    def leavers(self, ip: IPAddress) -> frozenset[ServiceKey]:
+        """Return the Services that have lost the address, but still show it in their status."""
+        holder = self._holders.get(ip)
+        return frozenset(() if holder is None else holder.leavers)
 
     def is_contested(self, claim: Claim, ip: IPAddress) -> bool:
         """Return whether the address is held by a Service that lacks the sharing key of `claim`.
@@ -318,6 +328,12 @@ class Occupancy:
         holder.freed_at = at
         self._index(ip, holder)
 
+    def set_aside(self, ip: IPAddress, aside: SetAside | None) -> None:
+        """Set an address aside for whenever it is free; None ends that."""
+        holder = self._unindex(ip)
+        holder.aside = aside
+        self._index(ip, holder)
+
     def set_foreign(self, owner: Owner, uses: Collection[ForeignUse]) -> tuple[IPAddress, ...]:
         """Set the IPs that a Node, Service or other `owner` uses without FerroLB assigning them.
 
@@ -396,6 +412,8 @@ class Occupancy:
                 holder.place.space.take(holder.place.position)
         elif holder.place is not None and holder.is_last_resort:
             holder.place.space.remove_last_resort(holder.place.position, holder.rank)
+        elif holder.place is not None and holder.aside is not None and holder.is_free:
+            holder.place.space.remove_aside(holder.place.position, holder.aside)
         _count(holder, ip, -1)
         if ip not in self._before:
             self._before[ip] = holder.snapshot()
@@ -414,6 +432,8 @@ class Occupancy:
                 holder.place.space.free(holder.place.position)
         elif holder.place is not None and holder.is_last_resort:
             holder.place.space.add_last_resort(holder.place.position, holder.rank)
+        elif holder.place is not None and holder.aside is not None and holder.is_free:
+            holder.place.space.add_aside(holder.place.position, holder.aside)
 
     def _place_of(self, ip: IPAddress) -> _Place | None:
         state = self._table.covering(ip)

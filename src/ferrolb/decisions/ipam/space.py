@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import ipaddress
 from bisect import bisect_left, bisect_right, insort
-from itertools import accumulate
+from itertools import accumulate, chain, takewhile
 from math import inf
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ferrolb.decisions.ipam.claim import AsideUse
 from ferrolb.decisions.ipam.runs import Runs
 
 if TYPE_CHECKING:
@@ -27,6 +28,19 @@ _HUGE_HOST_BITS: Final = 62
 
 _USABLE_PER_BLOCK: Final = 254
 """The addresses of a /24 without .0 and .255."""
+
+
+class SetAside(NamedTuple):
+    """Marks a free address that a search takes only if its pool has no other."""
+
+    namespaces: frozenset[str]
+    """For Services in these namespaces, it is a free address like any other."""
+    rank: float
+    """Among such addresses, the one with the lowest rank is assigned first."""
+
+
+AWAITED: Final = SetAside(frozenset(), inf)
+"""The mark of an address that a pending Service is about to return to."""
 
 
 class AddressSpace:
@@ -70,6 +84,9 @@ class AddressSpace:
         self._taken = Runs(self._skipped.ranges())
         # rank and position of the last-resort addresses, ascending
         self._last_resorts: list[tuple[float, int]] = []
+        # the same for the addresses that are set aside, and their positions by namespace
+        self._aside: list[tuple[float, int]] = []
+        self._aside_for: dict[str, list[int]] = {}
         # `Terms.automatic_group` -> ports in use there -> positions, ascending
         self._shared: dict[tuple[str, ...], dict[frozenset[Port], list[int]]] = {}
         self.capacity = self._count(prefixes)
@@ -95,12 +112,19 @@ class AddressSpace:
         return position in self._skipped
 
     def find(
-        self, terms: Terms, *, at_last: bool = False, avoids: Avoids | None = None
+        self,
+        terms: Terms,
+        *,
+        namespace: str = "",
+        aside: AsideUse = AsideUse.LAST,
+        at_last: bool = False,
+        avoids: Avoids | None = None,
     ) -> IPAddress | None:
         """Return the pool's first address that is free, or that a Service with `terms` may share.
 
-        If there is none and `at_last` is true, return an address that is held back as a
-        last resort. Addresses for which `avoids` returns true are skipped.
+        Those that are set aside, and not for this `namespace`, come as `aside` says.
+        If there is none and `at_last` is true, return an address that is
+        held back as a last resort. Addresses for which `avoids` returns true are skipped.
         """
 
         def suits(position: int) -> bool:
@@ -109,11 +133,17 @@ class AddressSpace:
         best = self._taken.first_gap()
         while best < self._size and not suits(best):
             best = self._taken.first_gap(best + 1)
-        if terms.sharing:
-            for positions in self._shareable_positions(terms):
-                best = min(best, next(filter(suits, positions), best))
-        if best >= self._size and at_last:
-            best = next((position for _, position in self._last_resorts if suits(position)), best)
+        if aside is AsideUse.AT_ONCE:
+            own = sorted(position for _, position in self._aside)
+        else:
+            own = self._aside_for.get(namespace, [])
+        for positions in (own, *(self._shareable_positions(terms) if terms.sharing else ())):
+            best = min(best, next(filter(suits, positions), best))
+        if best >= self._size:
+            limit = AWAITED.rank if aside is AsideUse.LAST_UNLESS_AWAITED else None
+            others = takewhile(lambda entry: entry[0] != limit, self._aside)
+            ranked = chain(others, self._last_resorts if at_last else ())
+            best = next((position for _, position in ranked if suits(position)), best)
         return self._address_at(best) if best < self._size else None
 
     @property
@@ -176,6 +206,24 @@ class AddressSpace:
         """Stop offering the address at this index when no other one is free."""
         if position not in self._skipped:
             del self._last_resorts[bisect_left(self._last_resorts, (rank, position))]
+
+    def add_aside(self, position: int, aside: SetAside) -> None:
+        """Set aside an address that is marked as taken, for searches to find as `aside` says."""
+        if position not in self._skipped:
+            insort(self._aside, (aside.rank, position))
+            for namespace in aside.namespaces:
+                insort(self._aside_for.setdefault(namespace, []), position)
+
+    def remove_aside(self, position: int, aside: SetAside) -> None:
+        """Undo `add_aside`."""
+        if position in self._skipped:
+            return
+        del self._aside[bisect_left(self._aside, (aside.rank, position))]
+        for namespace in aside.namespaces:
+            positions = self._aside_for[namespace]
+            del positions[bisect_left(positions, position)]
+            if not positions:
+                del self._aside_for[namespace]
 
     def offer(self, position: int, group: tuple[str, ...], ports: frozenset[Port]) -> None:
         """Make the taken address at this position available for sharing.

@@ -142,6 +142,7 @@ class AddressComparer:
         old = self._services.pop(key, None)
         self._due.add(key)
         self._choices.expire(now=change.at)
+        self._engine.advance(change.at)
         if old is not None and self._is_served(old):
             if new is None or addresses_shown(new) != addresses_shown(old):
                 self._chosen.pop(key, None)
@@ -159,7 +160,7 @@ class AddressComparer:
         else:
             self._changed_at[key] = change.at
             self._services[key] = new
-            self._engine.follow(new)
+            self._engine.follow(new, before=old)
 
     def _judge(self, old: Service, new: Service, at: float) -> list[Comparison]:
         # MetalLB removes its pool annotation with the addresses; otherwise a user cleared them

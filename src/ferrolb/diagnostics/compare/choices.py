@@ -20,7 +20,7 @@ from ferrolb.diagnostics.compare.address_rules import (
 )
 from ferrolb.diagnostics.compare.rules import Rule
 from ferrolb.diagnostics.compare.values import TRANSITION_S, Comparison, Subject, different
-from ferrolb.model import Annotation, IPAddress, Reason, ServiceKey
+from ferrolb.model import AddressRule, Annotation, IPAddress, Reason, ServiceKey
 
 if TYPE_CHECKING:
     from ferrolb.decisions.assign import Shadow
@@ -119,7 +119,6 @@ class Choices:
     ) -> Comparison | None:
         """Compare MetalLB's assignment with ours; None if equal, or if a race explains it."""
         ours, theirs = engine.trial(old), addresses_shown(new)
-        former = engine.pop_former(old.key)
         if theirs == frozenset(ours.addresses):
             return None
         rule = find_rule(state, old, ours=ours, theirs=theirs)
@@ -131,8 +130,9 @@ class Choices:
             return address_difference(ours, theirs, rule)
         if not self._can_reach(engine, state, old=old, new=new):
             return address_difference(ours, theirs, None)
-        if former and set(former) <= set(ours.addresses):
-            return address_difference(ours, theirs, Rule.RECREATED)
+        if ours.addresses != engine.trial(old, is_forgetful=True).addresses:
+            rule = Rule.RECREATED if ours.rule is AddressRule.FORMER else Rule.FREED
+            return address_difference(ours, theirs, rule)
         if find_equal_pool(state, old, ours=ours, theirs=theirs):
             return address_difference(ours, theirs, Rule.POOL_ORDER)
         return None
@@ -151,7 +151,7 @@ class Choices:
         reserved = len(self._interrupted) - (old.key in self._interrupted)
         skipped: set[IPAddress] = set()
         for _ in range(MAX_SKIPPED):
-            ours = engine.trial(old, without=skipped)
+            ours = engine.trial(old, without=skipped, is_forgetful=True)
             if theirs == frozenset(ours.addresses) or ours.pool in self.changed_pools:
                 return True
             if pool := find_equal_pool(state, old, ours=ours, theirs=theirs):

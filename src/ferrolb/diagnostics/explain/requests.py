@@ -44,13 +44,31 @@ def remedy(decisions: Decisions, service: Service) -> Remedy:
 def ignored_requests(decisions: Decisions, service: Service, outcome: Outcome) -> Iterator[Finding]:
     """Yield findings for a Service's ignored annotations, and a requested pool that is missing."""
     for note in outcome.events:
-        if note.reason == "AddressPoolNotFound":
+        if note.reason == "AddressPoolNotFound" and not has_lost_pool(service, outcome):
             yield _missing_pool(decisions, service).rated(Severity.WARNING)
         elif note.reason == _IGNORED and not texts.marked_pool_in(note.message):
             edit = _corrected_annotations(decisions, service).careful()
             yield _ignored(decisions, edit, note.message)
     if found := _pool_in_mark(decisions, service, outcome):
         yield found
+
+
+def has_lost_pool(service: Service, outcome: Outcome) -> bool:
+    """Return whether a Service is pending, and the pool that it names and has used is gone."""
+    is_missing = any(note.reason == "AddressPoolNotFound" for note in outcome.events)
+    is_own = outcome.pool == service.annotation(Annotation.ADDRESS_POOL)
+    return is_missing and is_own and not outcome.addresses
+
+
+def lost_pool(decisions: Decisions, service: Service) -> Finding:
+    """Return the finding that the pool which a Service names and has used is gone."""
+    name = service.annotation(Annotation.ADDRESS_POOL)
+    return misplaced(decisions.snapshot, POOL_KIND, name) or of_services.POOL_DELETED(
+        service=service.key,
+        ref=kubectl.ref_of(service),
+        name=name,
+        annotation=service.annotation_name(Annotation.ADDRESS_POOL),
+    )
 
 
 def bad_request(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:

@@ -10,6 +10,7 @@ from ferrolb.decisions.assign import Urgency, address_request_of
 from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
+    LAST_ADDRESSES_ANNOTATION,
     TAKEAWAY_DELAY_S,
     Annotation,
     Ingress,
@@ -18,11 +19,11 @@ from ferrolb.model import (
 from ferrolb.platform.reconcile import Queue
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
     from ferrolb.decisions.assign import Engine, Outcome
     from ferrolb.diagnostics.snapshot import Decisions
-    from ferrolb.model import NodeName, PoolSet, RequestedAddress, Service, ServiceKey
+    from ferrolb.model import IPAddress, NodeName, PoolSet, RequestedAddress, Service, ServiceKey
 
 _WRITES_AT_ONCE: Final = 16
 """How many Service statuses the simulation writes concurrently, as the real controller does.
@@ -83,7 +84,7 @@ class Assignments:
     def set_pools(self, pools: PoolSet) -> None:
         """Simulate that the controller gets a new set of pools."""
         if pools != self._pools:
-            self._work(self._engine, self._engine.set_pools(pools))
+            self._work(self._engine, self._engine.set_pools(pools, now=self._now))
             self._pools = pools
 
     def set_node(self, node: NodeName, addresses: Iterable[RequestedAddress]) -> None:
@@ -96,7 +97,8 @@ class Assignments:
         old = self.services.pop(key, None)
         if service is not None:
             ingress = old.ingress if old and service.is_load_balancer else ()
-            service = _with_status(service, ingress, (old or service).allocated_from)
+            last = (old or service).last_addresses
+            service = _with_status(service, ingress, (old or service).allocated_from, last=last)
             if old is None:
                 service = replace(service, created=self._before.snapshot.now)
             self.services[key] = service
@@ -195,7 +197,8 @@ class Assignments:
         key = outcome.key
         ingress = tuple(Ingress(ip=ip) for ip in outcome.addresses)
         new = set(outcome.addresses).difference(self.services[key].addresses_in_status)
-        self.services[key] = _with_status(self.services[key], ingress, outcome.pool)
+        last = outcome.addresses or self.services[key].last_addresses
+        self.services[key] = _with_status(self.services[key], ingress, outcome.pool, last=last)
         if key not in self.writes or not self.writes[key].outcome.verdict.loss:
             self.writes[key] = Write(outcome, self._now >= TAKEAWAY_DELAY_S)
         is_predictable = engine.is_predetermined(key, new)
@@ -223,11 +226,16 @@ class Assignments:
             or service.annotations.get(ADDRESSES_ANNOTATION),
             pool=service.annotation(Annotation.ADDRESS_POOL),
             has_address=bool(service.ingress) and self._unstarted_engine.has_address(key),
+            returns=self._unstarted_engine.history.returning.may_return(key),
         )
 
 
-def _with_status(service: Service, ingress: tuple[Ingress, ...], pool: str | None) -> Service:
+def _with_status(
+    service: Service, ingress: tuple[Ingress, ...], pool: str | None, *, last: Sequence[IPAddress]
+) -> Service:
     annotations = {name: value for name, value in service.annotations.items() if name != _MARK}
     if pool is not None:
         annotations[_MARK] = pool
+    if last:
+        annotations[LAST_ADDRESSES_ANNOTATION] = ",".join(map(str, last))
     return replace(service, ingress=ingress, annotations=annotations)

@@ -272,7 +272,10 @@ def _unmet_requests(comparison: Comparison) -> Iterator[Cause]:
             text = f"this installation assigns no address to Services {classes}"
             yield Cause(name, text, "otherClass", severity=Severity.WARNING)
         for note in outcome.events:
-            if note.reason in ("AnnotationIgnored", "AddressPoolNotFound"):
+            is_ignored = (
+                note.reason == "AddressPoolNotFound" and verdict.reason is not Reason.POOL_DELETED
+            )
+            if is_ignored or note.reason == "AnnotationIgnored":
                 yield Cause(name, note.message, "annotationIgnored", severity=Severity.WARNING)
 
 

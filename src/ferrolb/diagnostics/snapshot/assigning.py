@@ -12,7 +12,17 @@ from typing import TYPE_CHECKING
 
 from ferrolb.decisions.assign import Engine, Outcome, address_request_of
 from ferrolb.decisions.config import POOL_KIND
-from ferrolb.model import Pool, PoolName, PoolSet, PoolVerdict, Reason, Service, object_at, text_at
+from ferrolb.model import (
+    LAST_ADDRESSES_ANNOTATION,
+    Pool,
+    PoolName,
+    PoolSet,
+    PoolVerdict,
+    Reason,
+    Service,
+    object_at,
+    text_at,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -57,7 +67,9 @@ class Assigner:
 
     def decide_anew(self, service: Service) -> Outcome:
         """Return what a new Service like this one would get; the Service keeps its addresses."""
-        return self.decide(replace(service, key=service.key._replace(name=""), ingress=()))
+        annotations = {**service.annotations, LAST_ADDRESSES_ANNOTATION: ""}
+        key = service.key._replace(name="")
+        return self.decide(replace(service, key=key, annotations=annotations, ingress=()))
 
     @cached_property
     def counters(self) -> dict[PoolName, dict[int, tuple[int, int]]]:

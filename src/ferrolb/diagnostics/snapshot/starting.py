@@ -45,7 +45,7 @@ def changes_at_start(decisions: Decisions) -> list[StatusChange]:
         passes = [StatusChange(service, engine.converge(service, now=now)) for service in due]
         due = []
         for change in passes:
-            if change.outcome.verdict.reason is Reason.KEPT_FOR_NOW:
+            if change.outcome.verdict.reason in (Reason.KEPT_FOR_NOW, Reason.AWAITING_POOLS):
                 due.append(change.service)
             elif change.outcome.is_changed:
                 changes.append(change)

@@ -172,7 +172,7 @@ from ferrolb.platform.kube.writers.pruning import pruned_fields
 from ferrolb.platform.kube.writers.recorder import EventRecorder, RecorderSettings
 from ferrolb.platform.kube.writers.right_events import RightEvents
 from ferrolb.platform.kube.writers.service_status import ServiceStatusWriter
-from ferrolb.platform.kube.writers.status import PoolCounters, StatusWriter
+from ferrolb.platform.kube.writers.status import PoolCounters, StatusWriter, record_of
 from ferrolb.platform.kube.writers.subjects import find_subject, pod_subject, subject_of
 
 __all__ = [
@@ -336,6 +336,7 @@ __all__ = [
     "parse_object",
     "pod_subject",
     "pruned_fields",
+    "record_of",
     "refused_right",
     "review_token",
     "service_from",

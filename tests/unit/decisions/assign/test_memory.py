@@ -115,6 +115,7 @@ def test_beyond_the_limit_the_service_that_was_deleted_first_is_forgotten(monkey
     w = world()
     for name, end in zip("abac", (5, 6, 5, 7), strict=True):
         w.apply(make_service(name, status=f"10.0.0.{end}")).delete(name)
+    w.wait(3600)  # the list of freed addresses remembers them too
     again = [w.apply(make_service(name)).ips(name) for name in "abc"]
     assert again == [["10.0.0.5"], ["10.0.0.0"], ["10.0.0.7"]]
 
@@ -165,14 +166,14 @@ def test_beyond_the_limit_the_oldest_write_is_forgotten(monkeypatch):
 
 
 @pytest.mark.parametrize("between", ["another name", "no name", "deletion"])
-def test_each_request_for_a_missing_pool_gets_its_own_second(between):
+def test_each_request_for_a_missing_pool_gets_its_own_delay(between):
     w = world().apply(make_service(pool="x")).wait(0.75)
     if between == "deletion":
         w.delete("svc")
     else:
         w.apply(make_service(pool="y" if between == "another name" else None))
     w.apply(make_service(pool="x"))
-    assert "AddressPoolNotFound" not in w.wait(0.75).rerun().reasons()
+    assert "AddressPoolNotFound" not in w.wait(1.75).rerun().reasons()
     assert "AddressPoolNotFound" in w.wait(0.25).reasons()
 
 

@@ -112,8 +112,8 @@ def test_a_shared_address_is_freed_only_by_its_last_service():
     w = world(reuse_after="10m")
     w.apply(*(make_service(name, sharing="k", ports=[port]) for name, port in (("a", 1), ("b", 2))))
     assert w.ips("a") == w.ips("b") == ["10.0.0.1"]
-    assert w.delete("a").engine.reuse_delay.entries() == ()
-    [freed] = w.delete("b").engine.reuse_delay.entries()
+    assert w.delete("a").engine.history.reuse_delay.entries() == ()
+    [freed] = w.delete("b").engine.history.reuse_delay.entries()
     assert (str(freed.ip), freed.service.name) == ("10.0.0.1", "b")
 
 

@@ -74,4 +74,4 @@ def test_a_restart_changes_the_class_and_remembers_deleted_services():
     engine = started(engine.restart(lb_class="ours"))
     assert engine.trial(make_service("plain")).reason is Reason.OTHER_CLASS
     assert engine.trial(make_service(lb_class="ours")).addresses == (C,)
-    assert (engine.pop_former(KEY), engine.pop_former(KEY)) == ((C,), ())
+    assert engine.trial(make_service(lb_class="ours"), is_forgetful=True).addresses == (A,)

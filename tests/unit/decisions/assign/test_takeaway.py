@@ -206,7 +206,7 @@ def test_pool_that_comes_right_after_its_service_is_never_called_missing():
     assert "AddressPoolNotFound" not in w.reasons()
 
 
-def test_pool_that_stays_missing_is_told_after_a_second():
+def test_pool_that_stays_missing_is_told_after_two_seconds():
     w = world().apply(make_service(pool="never"))
-    assert w.wait(0.9).reasons() == ["IPAllocated"]
-    assert w.wait(0.1).reasons() == ["IPAllocated", "AddressPoolNotFound"]
+    assert w.wait(1.75).reasons() == []
+    assert w.wait(0.25).reasons() == ["IPAllocated", "AddressPoolNotFound"]

@@ -41,7 +41,7 @@ def test_a_full_pool_says_why_the_copy_does_not_join():
 
 
 def test_a_former_address_is_no_way_into_another_namespace():
-    w = world().apply(sharer("blog/a", 81, **LOCAL)).delete("blog/a").wait(10)
+    w = world().apply(sharer("blog/a", 81, **LOCAL)).delete("blog/a").wait(3600)
     w.apply(sharer("shop/a", 80, **LOCAL)).apply(sharer("blog/a", 81, **LOCAL))
     assert (w.ips("shop/a"), w.ips("blog/a")) == ([ONE], [TWO])
 

@@ -235,6 +235,16 @@ NODE_IN_POOL = Entry(
     remedy="Remove the address from the pool, or list it in `ferrolb.io/exclude`.",
 )
 
+SUBNET_ADDRESS_IN_POOL = Entry(
+    "subnetAddressInPool",
+    Severity.WARNING,
+    (Kind.POOL,),
+    "pool {pool:q} contains {ip}, which is {role}",
+    (ByHand("remove the address from the pool, or list it in ferrolb.io/exclude"),),
+    meaning="A layer-2 pool contains a node's default gateway, or its subnet's broadcast address.",
+    remedy="Remove the address from the pool, or list it in `ferrolb.io/exclude`.",
+)
+
 API_SERVER_IN_POOL = Entry(
     "apiServerInPool",
     Severity.WARNING,

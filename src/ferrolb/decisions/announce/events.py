@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce.reporting import PROXY_WAIT_S
-from ferrolb.model import EventNote, EventType, quote, quote_some
+from ferrolb.model import EventNote, EventType, SubnetAddress, quote, quote_some
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -108,12 +108,14 @@ def same_subnet(pair: Twins, *, node: NodeName, is_silenced: bool) -> EventNote:
 
 def address_occupied(address: IPAddress, mac: MacAddress, *, node: NodeName) -> EventNote:
     """Return the warning that an address is not announced, since another host had it first."""
+    why = f"another host, with MAC address {mac.hex(':')}, has {quote(address)} already"
+    if role := SubnetAddress.reported_as(mac):
+        why = f"{quote(address)} is {role}"
     return EventNote(
         EventType.WARNING,
         "addressClaimed",
-        f"another host, with MAC address {mac.hex(':')}, has {quote(address)} already, so node "
-        f"{quote(node)} does not announce it. Give the Service another address, or take this one "
-        "out of the address pool",
+        f"{why}, so node {quote(node)} does not announce it. Give the Service another address, or "
+        "take this one out of the address pool",
     )
 
 

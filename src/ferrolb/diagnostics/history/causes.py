@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import REASONS, IsFault, Reason, find_reason
 from ferrolb.diagnostics.report import name_some
-from ferrolb.model import quote_short, quote_some
+from ferrolb.model import SubnetAddress, quote_short, quote_some
 
 if TYPE_CHECKING:
     from ferrolb.diagnostics.history.records import Record
@@ -76,6 +76,8 @@ def layer2_cause(record: Record, earlier: Record | None) -> tuple[str, str]:
 
 def _unanswered_cause(record: Record) -> tuple[str, str]:
     match record.reason:
+        case "addressClaimed" if role := SubnetAddress.reported_as(record.text):
+            return record.reason, f"the address was {role}"
         case "addressClaimed":
             return record.reason, f"the host {record.text} already used the address"
         case "noNode" if record.inputs.has("noAdvertisement"):

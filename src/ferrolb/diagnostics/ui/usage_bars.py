@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.assign import uses_of_node, uses_of_service
 from ferrolb.decisions.config import read_used_addresses
 from ferrolb.diagnostics.report import name_some
-from ferrolb.model import BadAddress, IPAddress, PoolName, PoolRule, is_buggy
+from ferrolb.model import BadAddress, IPAddress, PoolName, PoolRule, SubnetAddress, is_buggy
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -150,7 +150,7 @@ def _reserved_runs(decisions: Decisions) -> dict[IPAddress, Run]:
     }
     for state in snapshot.own("ConfigurationState"):
         for ip, mac in read_used_addresses(state).items():
-            notes[ip] = f"another host, {mac.hex(':')}"
+            notes[ip] = SubnetAddress.reported_as(mac) or f"another host, {mac.hex(':')}"
     return {ip: Run(ip, ip, Use.RESERVED, note=note) for ip, note in notes.items()}
 
 

@@ -43,6 +43,12 @@ def default_gateways() -> dict[int, IPAddress]:
     return {route.index: route.gateway for route in routes if route.gateway is not None}
 
 
+def gateways_by_version() -> dict[int, IPAddress]:
+    """Return the default gateway of each IP version that has one."""
+    routes = _routes_to(FAR_AWAY).items()
+    return {ip.version: route.gateway for ip, route in routes if route and route.gateway}
+
+
 def default_interfaces() -> dict[int, int]:
     """Return by IP version the index of the default route's interface, if there is such a route."""
     return {ip.version: route.index for ip, route in _routes_to(FAR_AWAY).items() if route}

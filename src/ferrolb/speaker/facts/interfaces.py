@@ -13,6 +13,7 @@ from ferrolb.platform.net import (
     answers_for_other_interfaces,
     default_interfaces,
     forwards_ipv4,
+    gateways_by_version,
     is_wireless,
     policy_routed_interfaces,
     read_rp_filter,
@@ -98,6 +99,7 @@ def _own_addresses(interfaces: Iterable[KernelInterface]) -> tuple[str, ...]:
 
 
 def _routing_facts(shown: Mapping[int, KernelInterface]) -> Iterator[RoutingFacts]:
+    gateways = gateways_by_version()
     for version, index in sorted(default_interfaces().items()):
         if index in shown:
             routed = policy_routed_interfaces(version, ignored=REPLY_TABLES)
@@ -109,6 +111,7 @@ def _routing_facts(shown: Mapping[int, KernelInterface]) -> Iterator[RoutingFact
             yield RoutingFacts(
                 version=version,
                 default_interface=_name(shown[index]),
+                gateway=str(gateways.get(version, "")),
                 policy_routed=tuple(sorted(map(_name, own))[:MAX_FACTS]),
             )
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from ipaddress import IPv4Address, ip_network
+from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KIND, POOL_KIND
@@ -19,14 +20,14 @@ from ferrolb.diagnostics.explain.configuration import (
 )
 from ferrolb.diagnostics.explain.finding import on_nodes
 from ferrolb.diagnostics.report import Severity
-from ferrolb.model import BadAddress, parse_address
+from ferrolb.model import BadAddress, SubnetAddress, broadcast_addresses, parse_address
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
     from ferrolb.decisions.config import InterfaceFacts, NodeFacts
     from ferrolb.diagnostics.snapshot import Decisions
-    from ferrolb.model import IPNetwork, NodeName
+    from ferrolb.model import IPAddress, IPNetwork, NodeName, Pool
 
 _RULES: Final = (POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND, "Node")
 _HOST: Final = re.compile(r"://(\[[^]]+]|[^:/]+)")
@@ -192,6 +193,7 @@ def _per_node_check(name: str, check: Callable[[_Node], Iterable[Finding]]) -> C
 
 
 def _subnets(decisions: Decisions) -> Iterator[Finding]:
+    yield from _subnet_addresses(decisions)
     view = decisions.view
     all_facts = decisions.facts.values()
     if any({"interfaces", "questions"}.intersection(facts.truncated) for facts in all_facts):
@@ -214,6 +216,30 @@ def _subnets(decisions: Decisions) -> Iterator[Finding]:
             and not segment.is_range_asked_for(decisions, entry.prefixes)
         ]:
             yield of_layer2.RANGE_OUTSIDE_SUBNETS(pool=name, ranges=outside)
+
+
+def _subnet_addresses(decisions: Decisions) -> Iterator[Finding]:
+    """Yield findings for layer-2 pools that could assign a gateway's or a broadcast address."""
+    view = decisions.view
+    roles: dict[IPAddress, SubnetAddress] = {}
+    for facts in decisions.facts.values():
+        for interface in filter(attrgetter("can_announce"), facts.interfaces):
+            broadcasts = broadcast_addresses(_networks(interface.subnets))
+            roles |= dict.fromkeys(broadcasts, SubnetAddress.BROADCAST)
+        for routing in facts.routing:
+            if not isinstance(ip := parse_address(routing.gateway), BadAddress):
+                roles[ip] = SubnetAddress.GATEWAY
+    for ip in sorted(roles, key=int):
+        name = view.index.pool_of((ip,))
+        if name and view.advertisements_of_pool(name) and _may_draw(view.pools.pools[name], ip):
+            ref = kubectl.own_ref(decisions.snapshot, POOL_KIND, name)
+            yield of_pools.SUBNET_ADDRESS_IN_POOL(pool=name, ip=str(ip), role=roles[ip], ref=ref)
+
+
+def _may_draw(pool: Pool, ip: IPAddress) -> bool:
+    is_buggy = ip.version == 4 and ip.packed[-1] in (0, 255)
+    is_reserved = any(ip in reservation.ips for reservation in pool.reservations)
+    return not (pool.rules.excludes(ip) or is_reserved or (pool.avoid_buggy_ips and is_buggy))
 
 
 def _reservations(decisions: Decisions) -> Iterator[Finding | None]:

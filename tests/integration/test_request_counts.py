@@ -21,6 +21,8 @@ COUNT = amount(600, long=1000)
 """More than one page of a list."""
 STATUS = "services/status"
 POOL_STATUS = "ipaddresspools/status"
+FREED = "configurationstates/status"
+"""Where the controller lists freed addresses for its successor."""
 
 
 @pytest.fixture(scope="module")
@@ -87,7 +89,7 @@ def test_deleting_one_writes_to_no_other_service(cluster, assigned):
     cluster.kubectl("delete", "service", "s0500")
     written = since(cluster, before)
     assert written.pop("services") == 1  # the deletion itself
-    assert written == Counter({POOL_STATUS: 1})
+    assert written == Counter({POOL_STATUS: 1, FREED: 1})
 
 
 def test_creating_one_with_policy_local_writes_to_no_other_service(cluster, assigned):
@@ -129,4 +131,5 @@ def test_freeing_one_of_an_exhausted_pool_writes_to_one_that_waits(cluster, assi
     cluster.kubectl("delete", "service", holder)
     written = since(cluster, before)
     assert written.pop("services") == 1  # the deletion itself
+    assert written.pop(FREED, 0) <= 2  # the address is listed, and taken off the list
     assert written == Counter({STATUS: 1, "events": 1})

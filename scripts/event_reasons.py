@@ -35,7 +35,7 @@ EVENTS: Final = {
     "AddressReplaced": (
         "Service",
         "[Another host](layer2.md#another-host-has-the-address) already uses the newly assigned "
-        "address, so the Service gets another.",
+        "address, or it is a gateway's or a subnet's broadcast address. The Service gets another.",
     ),
     "LinkLocalAddress": ("Service", "Only hosts on the same segment reach the address."),
     "TooManyExternalIPs": ("Service", "Only the first 1,024 `externalIPs` are read."),

@@ -37,7 +37,11 @@ def cluster(tmp_path_factory):
     with running_cluster(folder, f"--pod-logs={folder}", kind=Kind.DEV) as up:
         ours = (ROOT / "deploy/ferrolb.yaml").read_text()
         # with MetalLB's images, `migrate check` has the most to do
-        up.apply(re.sub(r"image: \S+(\s+args:)\s+- (\w+)", r"image: metallb/\2:v0.16.1\1", ours))
+        theirs, count = re.subn(
+            r"image: \S+(\s+command:\s+- /(\w+))", r"image: metallb/\2:v0.16.1\1", ours
+        )
+        assert count == 2
+        up.apply(theirs)
         up.kubectl("delete", "validatingwebhookconfigurations", "--all")
         speaker = pod("speaker", "n1")
         speaker["metadata"]["name"] = "speaker-n1"

@@ -194,7 +194,6 @@ class Story:
         left = [key for key, ips in before.items() if ips and ips != shown(judge.services.get(key))]
         # who gets which then depends on the timing of watches and of the answers to writes
         is_race = left and judge.waiting and len(left) + len(judge.waiting) > 2
-        is_race = is_race or (len(left) > 1 and sum(obj in POOLS.values() for obj in deleted) > 1)
         if is_race or is_remembered:
             self.unpredictable.append((began, self.observer.now))
         elif actual != expected:

@@ -348,10 +348,10 @@ async def test_the_pod_of_a_dead_node_is_marked_if_its_service_asks(asks):
 @in_virtual_time
 async def test_the_right_to_mark_pods_is_reviewed_before_a_node_dies():
     async with running(CONTROLLER, DROPPING) as cluster:
-        cluster["c1"].api.forbidden = {"patch pods"}
+        cluster["c1"].api.forbidden = {"patch pods/status"}
         cluster.change(ASKS_FOR_DROPPING)
         assert "state controller rightsGranted=False *pods/status" in await cluster.after(AT_ONCE_S)
         cluster["c1"].api.forbidden = set()
         assert "state controller rightsGranted=True" in await cluster.after(10)
-        cluster["c1"].api.forbidden = {"patch pods"}
+        cluster["c1"].api.forbidden = {"patch pods/status"}
         assert "state controller rightsGranted=False" in await cluster.after(60)

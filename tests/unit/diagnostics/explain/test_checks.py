@@ -110,7 +110,7 @@ def test_preflight_finds_nothing_in_a_healthy_cluster(run, objects):
         ("poolInvalid", 1, [*OURS, pool("bad", "10.0.0.99")]),
         ("noAdvertisement", 0, [*OURS, advertisement(ipAddressPools=["other"])]),
         ("nodeInPool", 0, [*OURS, pool("lan", "10.0.0.0/25")]),
-        ("subnetAddressInPool", 0, [*OURS, pool("lan", "10.0.0.240/28")]),
+        ("subnetAddressInPool", 0, [*OURS, pool("more", "10.0.0.240/28")]),
         (
             "namespaceNotFound",
             0,

@@ -35,6 +35,7 @@ SERVICE = "/api/v1/namespaces/shop/services/web"
 POOL = "/apis/metallb.io/v1beta1/namespaces/metallb-system/ipaddresspools/gold"
 REVIEWS = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
 ANNOTATION = "metallb.io/ip-allocated-from-pool"
+RECORD = "ferrolb.io/last-addresses"
 COUNTERS = PoolCounters(assigned_ipv4=1, assigned_ipv6=2, available_ipv4=3, available_ipv6=4)
 COUNTERS_JSON = {"assignedIPv4": 1, "assignedIPv6": 2, "availableIPv4": 3, "availableIPv6": 4}
 NO_PATCH = Refusal(403, "Forbidden", "cannot patch resource services/status")
@@ -109,7 +110,7 @@ async def test_address_is_written_by_one_merge_patch_of_the_status() -> None:
         assert seen.body == {
             "metadata": {
                 "resourceVersion": obj.metadata.resourceVersion,
-                "annotations": {ANNOTATION: "gold"},
+                "annotations": {ANNOTATION: "gold", RECORD: "192.0.2.1,2001:db8::1"},
             },
             "status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}, {"ip": "2001:db8::1"}]}},
         }
@@ -202,7 +203,7 @@ async def test_without_the_right_to_patch_the_object_is_updated() -> None:
             }
         }
         expected = copy.deepcopy(content)
-        expected["metadata"]["annotations"][ANNOTATION] = "gold"
+        expected["metadata"]["annotations"] |= {ANNOTATION: "gold", RECORD: "192.0.2.1"}
         expected["metadata"]["resourceVersion"] = obj.metadata.resourceVersion
         expected["status"]["loadBalancer"]["ingress"] = [{"ip": "192.0.2.1"}]
         assert cluster.api.seen[3].body == expected
@@ -221,7 +222,7 @@ async def test_fallback_to_update_is_permanent_and_logged_once() -> None:
         assert cluster.api.requests()[4:] == [("GET", SERVICE), ("PUT", SERVICE + "/status")]
         stored = cluster.api.objects[SERVICE]
         assert stored["status"]["loadBalancer"] == {}
-        assert stored["metadata"]["annotations"] == {}
+        assert stored["metadata"]["annotations"] == {RECORD: "192.0.2.1"}
         assert len(logs) == 1
 
 

@@ -33,9 +33,9 @@ def _names(run: Run, planned: Sequence[Sample]) -> tuple[str, str]:
     theirs += versions_of(planned, Product.METALLB)
     table = "the README's table"
     release, _, _manifest = only_name(theirs, table=table).partition(" (")
-    only_name(ours, table=table)
-    commit = next(done.commit for step, done in run.done.items() if step.case == _CASES[0])
-    return f"at commit {commit}", release
+    name = only_name(ours, table=table)
+    commits = (f"at commit {done.commit}" for step, done in run.done.items() if step.case in _CASES)
+    return next(commits, name), release
 
 
 def _rows(run: Run, planned: Sequence[Sample]) -> Iterator[list[str]]:

@@ -91,7 +91,6 @@ def test_patches_of_arguments_and_command_reach_the_program(tmp_path, program):
     level = "--log-level=patched"
     for patches in (
         [merge_patch(program, args=["--port=7472", level])],
-        [merge_patch(program, args=[program, level])],  # written for FerroLB 0.4.0
         [
             merge_patch(program, command=[f"/{program}"]),
             json_patch(program, {"op": "replace", "path": f"{CONTAINER}/args/1", "value": level}),

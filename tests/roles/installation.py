@@ -75,7 +75,7 @@ class Installation:
             where = ("customresourcedefinition", "bgppeers.metallb.io", "--type=merge")
             self.cluster.kubectl("patch", *where, "-p", json.dumps({"spec": CONVERSION}))
         for name in NODES:
-            self._write_kubeconfig("speaker", name, f"http://127.0.0.1:{_API_PORT}")
+            self._write_kubeconfig("speaker", name, f"https://127.0.0.1:{_API_PORT}")
             path = self.folder / f"{name}.sock"
             self.recorder.listen_unix("speaker", path)
             argv = (sys.executable, str(_RELAY), str(_API_PORT), str(path))
@@ -222,10 +222,12 @@ class Installation:
 
     def _write_kubeconfig(self, account: str, name: str, server: str) -> None:
         token = self.cluster.kubectl("create", "token", account, "-n", NAMESPACE).strip()
+        authority = base64.b64encode(self.recorder.authority.certificate_pem).decode()
+        cluster = {"server": server, "certificate-authority-data": authority}
         content = {
             "apiVersion": "v1",
             "kind": "Config",
-            "clusters": [{"name": "c", "cluster": {"server": server}}],
+            "clusters": [{"name": "c", "cluster": cluster}],
             "users": [{"name": "u", "user": {"token": token}}],
             "contexts": [{"name": "x", "context": {"cluster": "c", "user": "u"}}],
             "current-context": "x",

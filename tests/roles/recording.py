@@ -1,7 +1,7 @@
 """What each program asks the API for: a proxy between both that writes down every request.
 
-It speaks plain HTTP to the programs and the API server's TLS to the other side, so that it works
-alike with every server; bodies and streams pass as they come.
+It speaks HTTP/1.1 over its own TLS to the programs, and the API server's TLS to the other side, so
+that it works alike with every server; bodies and streams pass as they come.
 """
 
 import base64
@@ -12,6 +12,7 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 from urllib.parse import parse_qsl, urlsplit
@@ -19,6 +20,7 @@ from urllib.parse import parse_qsl, urlsplit
 import yaml
 
 from ferrolb.model.rbac import Right, right_of
+from ferrolb.platform.pki import make_authority, make_server_pair, server_context
 
 START_S: Final = 10.0
 
@@ -56,6 +58,9 @@ class RequestRecorder:
 
     def __init__(self, upstream: Upstream) -> None:
         self._upstream = upstream
+        now = datetime.now(UTC)
+        self.authority = make_authority(now=now)
+        self._tls = server_context(make_server_pair(self.authority, ["127.0.0.1"], now=now))
         self._listeners: list[socket.socket] = []
         self._clients: set[socket.socket] = set()
         self._accepting: list[threading.Thread] = []
@@ -76,7 +81,7 @@ class RequestRecorder:
         """Return the URL that is `account`'s way to the server."""
         listener = socket.create_server(("127.0.0.1", 0))
         self._listen(account, listener)
-        return f"http://127.0.0.1:{listener.getsockname()[1]}"
+        return f"https://127.0.0.1:{listener.getsockname()[1]}"
 
     def listen_unix(self, account: str, path: Path) -> None:
         """The same by a socket in the file system."""
@@ -97,11 +102,13 @@ class RequestRecorder:
     def _accept(self, account: str, listener: socket.socket) -> None:
         with listener, suppress(OSError):  # until it is shut down
             while True:
-                client, _ = listener.accept()
+                client = self._tls.wrap_socket(
+                    listener.accept()[0], server_side=True, do_handshake_on_connect=False
+                )
                 self._clients.add(client)
                 self._serving.append(_start(self._serve, account, client))
 
-    def _serve(self, account: str, client: socket.socket) -> None:
+    def _serve(self, account: str, client: ssl.SSLSocket) -> None:
         up = self._upstream
         # where the server is not there, the program sees it by the closed connection
         with (
@@ -110,17 +117,18 @@ class RequestRecorder:
             socket.create_connection((up.host, up.port)) as raw,
             up.tls.wrap_socket(raw, server_hostname=up.host) as server,
         ):
+            client.do_handshake()
             self._pass_on(account, client, server)
         self._clients.discard(client)
 
-    def _pass_on(self, account: str, client: socket.socket, server: ssl.SSLSocket) -> None:
+    def _pass_on(self, account: str, client: ssl.SSLSocket, server: ssl.SSLSocket) -> None:
         """Pass everything both ways until either side ends."""
         requests = Requests()
         while True:
             # what has been decrypted already does not make the socket readable
-            ready = [server] if server.pending() else select.select([client, server], [], [])[0]
-            if client in ready:
-                data = client.recv(65536)
+            ready = [end for end in (client, server) if end.pending()]
+            ready = ready or select.select([client, server], [], [])[0]
+            if client in ready and (data := _decrypted(client)) is not None:
                 if not data:
                     return
                 requests.feed(data)
@@ -143,15 +151,15 @@ class RequestRecorder:
         self.made.append(Made(account, line, right, code))
 
 
-def _decrypted(server: ssl.SSLSocket) -> bytes | None:
-    """Return what the server has sent; None: it was for TLS itself."""
-    server.setblocking(False)
+def _decrypted(end: ssl.SSLSocket) -> bytes | None:
+    """Return what the other side has sent; None: it was for TLS itself."""
+    end.setblocking(False)
     try:
-        return server.recv(65536)
+        return end.recv(65536)
     except ssl.SSLWantReadError:
         return None
     finally:
-        server.setblocking(True)
+        end.setblocking(True)
 
 
 def _start(
@@ -166,7 +174,7 @@ def _end(sockets: list[socket.socket], threads: list[threading.Thread]) -> None:
     """Let the threads that wait for the sockets see their end, and wait for them."""
     for sock in sockets:
         with suppress(OSError):  # the other side was faster
-            sock.shutdown(socket.SHUT_RDWR)
+            socket.socket.shutdown(sock, socket.SHUT_RDWR)  # below the TLS that a thread uses
     for thread in threads:
         thread.join(START_S)
         assert not thread.is_alive()

@@ -119,5 +119,7 @@ def test_a_table_of_different_code_is_refused(manual, samples, change, table):
     assert texts(manual) == before
 
 
-def test_dates_and_commits_stay_in_the_samples(manual):
-    assert not re.findall(r"\d{4}-\d\d-\d\d|\b[0-9a-f]{7,}\b", "".join(texts(manual).values()))
+def test_only_the_head_of_the_readmes_table_names_a_commit_and_nothing_a_date(manual):
+    written = texts(manual)
+    [commit] = re.findall(r"\d{4}-\d\d-\d\d|\b[0-9a-f]{7,}\b", "".join(written.values()))
+    assert f"| FerroLB at commit {commit} |" in written["README.md"]

@@ -37,6 +37,8 @@ SETTLE_S = 10
 """A pool's deletion takes effect after 7 s, and a fallback after 2 s."""
 KEYS = [(namespace, name) for namespace in NAMESPACES for name in "abc"]
 _SEEDS = os.environ.get("FERROLB_TENANT_SEEDS") or f"0:{amount(12, long=300)}"
+_FOUND = (20439, 20718)
+"""Seeds that have found a fault: `plan` deleted several pools one after the other."""
 
 
 def namespace(name):
@@ -274,7 +276,7 @@ async def faults_of(seed):
 
 @pytest.mark.rule("REQ-10", "PLAN-1", "OBS-1")
 @pytest.mark.usefixtures("memory_hosts")
-@pytest.mark.parametrize("seed", range(*map(int, _SEEDS.split(":"))))
+@pytest.mark.parametrize("seed", sorted({*range(*map(int, _SEEDS.split(":"))), *_FOUND}))
 def test_no_service_leaves_its_pool_or_gets_another_teams_address(seed):
     if faults := run_programs(faults_of(seed)):
         pytest.fail(faults, pytrace=False)

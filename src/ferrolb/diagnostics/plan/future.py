@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import zip_longest
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import COMMUNITY_KIND, LEGACY_POOL_KIND, POOL_KIND, label_map
@@ -24,7 +25,7 @@ def predict(before: Decisions, change: Change) -> tuple[Decisions, Assignments]:
     snapshot = before.snapshot
     pools = before.pools
     assignments = Assignments(before)
-    for step in change.steps:
+    for step, following in zip_longest(change.steps, change.steps[1:]):
         kind, namespace, name = step.target
         if kind == "Service":
             assignments.set_service(ServiceKey(namespace, name), step.service)
@@ -32,7 +33,7 @@ def predict(before: Decisions, change: Change) -> tuple[Decisions, Assignments]:
         snapshot = _with_step(snapshot, step)
         if kind == "Node" and step.content is None:
             assignments.set_node(NodeName(name), ())
-        if kind in _POOL_INPUTS:
+        if kind in _POOL_INPUTS and not _are_deleted_together(step, following):
             pools = Decisions(snapshot, accepted_pools=pools.accepted).pools
             assignments.set_pools(pools.pools)
     assignments.finish()
@@ -50,6 +51,14 @@ def predict(before: Decisions, change: Change) -> tuple[Decisions, Assignments]:
         },
     )
     return Decisions(snapshot, earlier=before, accepted_pools=pools.accepted), assignments
+
+
+def _are_deleted_together(step: Step, following: Step | None) -> bool:
+    """Return whether the controller sees two steps as one: it keeps a deleted pool for a moment."""
+    return all(
+        one is not None and one.target.kind == POOL_KIND and one.content is None
+        for one in (step, following)
+    )
 
 
 def _with_step(snapshot: Snapshot, step: Step) -> Snapshot:

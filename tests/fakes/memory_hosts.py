@@ -116,6 +116,11 @@ class Host:
     def plugged(self):
         return [one for one in self.interfaces.values() if one.has_carrier and not self.is_cut]
 
+    def reach_router(self, ip):
+        """Return the router that gets this host's packets to an address, if any."""
+        is_reached = ip in self.network.strangers and self.plugged()
+        return self.network.routers.get(ip) if is_reached else None
+
     def reach(self, ip):
         """Return the host that gets this one's packets to an address, if any."""
         if self.is_killed or self.awaits_arp or not self.plugged():

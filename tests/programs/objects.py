@@ -182,6 +182,7 @@ PING = annotated(LAYER2, "answer-ping")
 BGP = {LAYER2: None} | spec(ROUTES) | spec(PEER, myASN=64500, peerASN=ASN, peerAddress=str(GATEWAY))
 BFD = spec("BFDProfile quick", receiveInterval=100) | spec(PEER, bfdProfile="quick")
 FRR_K8S = BGP | flags("speaker", bgp_type="frr-k8s")
+PASSWORD = spec(PEER, password="secret")  # noqa: S106
 SECRET_PASSWORD = spec(PEER, passwordSecret={"name": "word", "namespace": OWN})
 SHARERS = joined(
     service("www", port=81, externalTrafficPolicy="Local"),

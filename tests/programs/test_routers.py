@@ -17,6 +17,7 @@ from tests.programs.cluster import (
     in_virtual_time,
     running,
 )
+from tests.programs.next_hops import next_hops_during
 from tests.programs.objects import (
     BFD,
     BGP,
@@ -273,9 +274,11 @@ async def test_a_shared_address_waits_for_the_restarting_speaker_of_its_local_po
     given = (SHARERS, BGP, GRACEFUL, pods("n1", of="www"), flags("gossip", restart_grace_s=5))
     async with running(SPEAKERS, *given, NO_PROBES) as cluster:
         await cluster.stop("n1")
-        assert "n2" not in (await cluster.after(1)).next_hops
+        assert await next_hops_during(cluster, 1) == {"n1"}
+        assert (await cluster.after(0)).next_hops == ["n2"]  # a backup
         cluster.change(patch)
-        assert (await cluster.after(wait_s)).next_hops == ["n2"]
+        await asyncio.sleep(wait_s)
+        assert "n2" in cluster.router.next_hops(f"{IP}/32")
 
 
 @in_virtual_time

@@ -49,6 +49,8 @@ def command(what: str, output: str) -> None:
     else:
         _print_peers(peers)
         _print_bfd({peer["name"]: peer["bfd"] for peer in peers if peer.get("bfd")})
+    if why := head.get("backups"):
+        click.echo(f"some routes are backups, which routers use only if need be: {'; '.join(why)}")
     if head["remark"]:
         click.echo(head["remark"])
     elif not peers:
@@ -123,7 +125,8 @@ def _print_routes(routes: Sequence[dict[str, Any]]) -> None:
     for route in routes:
         communities = ",".join(route["communities"]) or "-"
         preference = str(route["localPref"] or "-")
-        rows.append((route["peer"], route["prefix"], preference, communities))
+        prefix = route["prefix"] + (" (backup)" if route.get("backup") else "")
+        rows.append((route["peer"], prefix, preference, communities))
     print_table(rows)
 
 

@@ -23,6 +23,7 @@ from ferrolb.model.address import (
 )
 from ferrolb.model.bgp import (
     BGP_PORT,
+    GRACEFUL_SHUTDOWN,
     BfdProfile,
     BgpAdvertisement,
     BgpPeer,
@@ -130,6 +131,7 @@ __all__ = [
     "CONTROL_PLANE_TAINT",
     "EVERY_EXIT",
     "EXCLUDE_LABEL",
+    "GRACEFUL_SHUTDOWN",
     "HOLD_S",
     "HTTPS_METRICS_PORT",
     "LAST_ADDRESSES_ANNOTATION",

@@ -42,6 +42,10 @@ class Community:
         return f"{self.first >> 16}:{self.first & _MAX_16}"
 
 
+GRACEFUL_SHUTDOWN: Final = Community(0xFFFF0000)
+"""The community that asks routers to prefer other paths (RFC 8326)."""
+
+
 class DynamicAsn(StrEnum):
     """`spec.dynamicASN`: whether the router's AS number must equal ours, or differ from it."""
 
@@ -249,6 +253,8 @@ class Route:
     """How many extra copies of our AS number are prepended to the AS_PATH for eBGP peers."""
     as_path_prepend: int = 0
     """Those of them that the field `asPathPrepend` asks for; frr-k8s gets no others."""
+    is_backup: bool = False
+    """Whether the router is to use the route only if it has no other."""
 
 
 def selects_node(selectors: tuple[LabelSelector, ...], labels: Mapping[str, str]) -> bool:

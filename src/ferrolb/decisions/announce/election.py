@@ -7,14 +7,15 @@ so that no caller can forget them.
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from types import MappingProxyType
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ferrolb.decisions.announce.backups import with_backups
 from ferrolb.decisions.announce.decision import Announce, decide, judge, unfit_reason
-from ferrolb.decisions.announce.other_nodes import ALL_LINKS, NO_DOUBTS, RouterLinks
+from ferrolb.decisions.announce.other_nodes import ALL_LINKS, RouterLinks
 from ferrolb.decisions.announce.parts import addresses_of, keyed_parts
 from ferrolb.decisions.announce.reasons import Reason, WithholdReason, reason_for
-from ferrolb.decisions.announce.routes import decide_routes, is_giving_way
+from ferrolb.decisions.announce.routes import Advertise, decide_routes, is_giving_way
 from ferrolb.decisions.announce.sharers import EffectiveService
 from ferrolb.decisions.announce.verdict import NodeVerdicts
 from ferrolb.decisions.election import METALLB_RULES
@@ -24,8 +25,6 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
     from ferrolb.decisions.announce.decision import Withhold
-    from ferrolb.decisions.announce.other_nodes import DoubtfulNodes, Sessions
-    from ferrolb.decisions.announce.routes import Advertise
     from ferrolb.decisions.announce.sharers import Sharers
     from ferrolb.decisions.announce.view import View
     from ferrolb.decisions.config import BgpConfig
@@ -89,30 +88,48 @@ class RouteElection(NamedTuple):
     view: View
     announcers: frozenset[NodeName]
     """The nodes that are known to announce the Service so far."""
+    if_kept: EffectiveService | None = None
+    """What sharing makes of the Service if routers keep the routes of restarting speakers."""
 
     def decide(
         self,
         node: NodeName,
         bgp: BgpConfig,
         *,
-        sessions: Sessions = MappingProxyType({}),
-        doubts: DoubtfulNodes = NO_DOUBTS,
+        links: RouterLinks = ALL_LINKS,
         previous: Advertise | None = None,
         now: float = 0.0,
     ) -> Advertise | Withhold:
-        """Return the routes of `node`, whose configuration is `bgp`; see `decide_routes`."""
-        return decide_routes(
-            self.service,
-            self.endpoints,
-            self.view,
-            bgp,
-            node=node,
-            sessions=sessions,
-            doubts=doubts,
-            previous=previous,
-            is_announcing=node in self.announcers,
-            now=now,
+        """Return the routes of `node`, whose configuration is `bgp`; see `decide_routes`.
+
+        Those that it would withhold if the routers had all routes that are in doubt are backups.
+        """
+        is_announcing = node in self.announcers
+        given = partial(
+            decide_routes, node=node, previous=previous, is_announcing=is_announcing, now=now
         )
+        needed = given(self.service, self.endpoints, self.view, bgp, links=links)
+        if not (isinstance(needed, Advertise) and (self.if_kept or self.may_give_way(node))):
+            return needed
+        service, endpoints, _ = self.if_kept or EffectiveService(self.service, self.endpoints)
+        hoped = given(service, endpoints, self.view, bgp, links=links._replace(is_hopeful=True))
+        normal = hoped.routes if isinstance(hoped, Advertise) else {}
+        if normal == needed.routes:
+            return needed
+        awaited = (hoped.replacements - needed.replacements) or hoped.replacements
+        awaited = awaited or links.restarting & endpoints.nodes
+        labels = [self.view.nodes[name].labels for name in awaited & self.view.nodes.keys()]
+        rivals = [
+            each
+            for each in (
+                *bgp.advertisements_of(needed.pool),
+                *bgp.other_by_pool.get(needed.pool, ()),
+            )
+            if each.selects(service.labels) and any(map(each.is_at, labels))
+        ]
+        routes = with_backups(needed.routes, normal, rivals)
+        replacements = needed.replacements | awaited
+        return replace(needed, routes=routes, replacements=replacements, awaited=awaited)
 
     def as_reported(self) -> RouteElection:
         """Return the election for a caller that cannot ask terminating Pods whether they refuse.
@@ -154,7 +171,7 @@ class Election:
 
         The `assumed` endpoints count if no usable one is known.
         """
-        joint = self._join_sharers(service, None, assumed)
+        joint = self._join_sharers(service, None, assumed, self.links)
         parts = keyed_parts(joint.service, self.view)
         return [
             AddressElection(key, part, joint.endpoints, self.view) for key, part in parts.items()
@@ -164,14 +181,19 @@ class Election:
         self, service: Service, bgp: BgpConfig | None, *, assumed: Endpoints | None = None
     ) -> RouteElection:
         """Return a Service's election for routes; `bgp` is the configuration of any node."""
-        joint = self._join_sharers(service, bgp, assumed)
+        joint = kept = self._join_sharers(service, bgp, assumed, self.links)
+        if self.links.restarting:
+            running = self.links._replace(restarting=frozenset())
+            joint = self._join_sharers(service, bgp, assumed, running)
         announcers = frozenset(self.bgp_announcers.get(service.key, ()))
-        return RouteElection(joint.service, joint.endpoints, self.view, announcers)
+        return RouteElection(
+            joint.service, joint.endpoints, self.view, announcers, None if kept == joint else kept
+        )
 
     def _join_sharers(
-        self, service: Service, bgp: BgpConfig | None, assumed: Endpoints | None
+        self, service: Service, bgp: BgpConfig | None, assumed: Endpoints | None, links: RouterLinks
     ) -> EffectiveService:
-        joint = self.sharers.joint(service, self.view, bgp, self.links)
+        joint = self.sharers.joint(service, self.view, bgp, links)
         if assumed is None or joint.endpoints.has_usable:
             return joint
         return EffectiveService(service, assumed)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import (
     Advertise,
+    RouterLinks,
     Withhold,
     WithholdReason,
     addresses_of,
@@ -184,7 +185,7 @@ class Routes:
 
     def _status_peers(self, election: RouteElection, node: NodeName) -> frozenset[str]:
         """Return the peers that FerroLB would put into the ServiceBGPStatus."""
-        decision = election.decide(node, self._state.bgp(node), sessions=self._sessions)
+        decision = election.decide(node, self._state.bgp(node), links=RouterLinks(self._sessions))
         return self._receiving_peers(decision, node)
 
     def _receiving_peers(self, decision: Advertise | Withhold, node: NodeName) -> frozenset[str]:

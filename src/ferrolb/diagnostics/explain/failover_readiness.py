@@ -24,14 +24,17 @@ class Readiness(NamedTuple):
     """By the reason why nothing is known."""
     interfaces: list[Finding]
     """A warning for each failing node that has no interface to answer on."""
+    backups: list[NodeName]
+    """Those that send only a backup route for some Service."""
 
     @property
     def text(self) -> str:
         """One line, with the bad news first."""
         parts = [f"not serving: {name_some(self.failing)}"] if self.failing else []
         parts += (f"not known: {name_some(nodes)} ({why})" for why, nodes in self.unchecked.items())
+        parts += [f"only a backup: {name_some(self.backups)}"] if self.backups else []
         parts += [f"serving: {name_some(self.serving)}"] if self.serving else []
-        if len(self.serving) == 1 and not (self.failing or self.unchecked):
+        if len(self.serving) == 1 and not (self.failing or self.unchecked or self.backups):
             parts.append("no other node may announce")
         return "; ".join(parts)
 
@@ -40,6 +43,7 @@ class Readiness(NamedTuple):
         return {
             "serving": [*self.serving],
             "notServing": [*self.failing],
+            "backup": [*self.backups],
             "notKnown": {node: why for why, nodes in self.unchecked.items() for node in nodes},
         }
 
@@ -60,12 +64,14 @@ def readiness(decisions: Decisions) -> dict[PoolName, Readiness]:
         places[candidate.pool, candidate.node].append(candidate)
     found: dict[PoolName, Readiness] = {}
     for (pool, node), roles in sorted(places.items()):
-        own = found.setdefault(pool, Readiness([], [], {}, []))
+        own = found.setdefault(pool, Readiness([], [], {}, [], []))
         if any(each.is_failing for each in roles):
             own.failing.append(node)
             own.interfaces.extend(
                 each.interface.rated(Severity.WARNING) for each in roles if each.interface
             )
+        elif any(each.is_backup for each in roles):
+            own.backups.append(node)
         elif ProbeOutcome.PASSING not in probes[node, pool]:
             why = max(probes[node, pool], default="") or _why_unprobed(decisions, node)
             own.unchecked.setdefault(why, []).append(node)

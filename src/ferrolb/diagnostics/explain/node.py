@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ferrolb.diagnostics.explain import segment
+from ferrolb.diagnostics.explain.backups import backup_route
 from ferrolb.diagnostics.explain.catalogue import Finding, Kind, of_answers, of_layer2
 from ferrolb.diagnostics.explain.exclusions import node_obstacle
 from ferrolb.diagnostics.explain.failover_time import failover_line
@@ -46,6 +47,7 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
     lines = [finding.as_cause() for finding in problems[1:]]
     lines += [finding.as_cause("BGP") for finding in sessions if finding not in problems]
     lines += examination.remarks({Kind.NODE: [name]}, [*problems, *sessions])
+    lines += (backup_route(name, each).as_cause("BGP") for each in decisions.backups.get(name, ()))
     lines += cordon_line(decisions, name)
     if facts := decisions.facts.get(name):
         lines.append(Cause("speaker", f"{facts.version}, since {time_of(facts.started)}"))

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Collection, Iterable, Iterator
 
+    from ferrolb.decisions.config import BackupFacts
     from ferrolb.model import Json, JsonObject, NodeName, Route
     from ferrolb.protocols.bgp import Session, State
     from ferrolb.speaker.bgp.bfd import Bfd
@@ -20,7 +21,13 @@ _ROUTES_A_LINE: Final = 100
 
 
 def status_lines(
-    node: NodeName, remark: str, routers: Iterable[Router], *, now: float, bfd: Bfd | None = None
+    node: NodeName,
+    remark: str,
+    routers: Iterable[Router],
+    *,
+    now: float,
+    bfd: Bfd | None = None,
+    backups: Collection[BackupFacts] = (),
 ) -> Iterator[bytes]:
     """Yield the BGP status as JSON lines: the node, then each router followed by its routes.
 
@@ -31,9 +38,11 @@ def status_lines(
         routers: the routers that this speaker talks to.
         now: the event loop's time.
         bfd: the routers' BFD sessions.
+        backups: why some routes are backups.
     """
     started = datetime.now(UTC) - timedelta(seconds=now)
-    yield _line({"node": node, "remark": remark})
+    why: list[Json] = [each.text for each in backups]
+    yield _line({"node": node, "remark": remark, **({"backups": why} if why else {})})
     for router in list(routers):
         session = None if bfd is None else msgspec.to_builtins(bfd.status_of(router))
         yield _line({"peer": {**_peer(router, started), "bfd": session}})
@@ -123,4 +132,5 @@ def _route(peer: str, route: Route) -> JsonObject:
         "localPref": route.local_pref,
         "med": route.med,
         "asPathPrepend": route.prepend,
+        **({"backup": True} if route.is_backup else {}),
     }

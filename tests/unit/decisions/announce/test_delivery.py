@@ -11,6 +11,7 @@ from ferrolb.decisions.announce import (
     Delivery,
     Obstacle,
     OtherNodes,
+    RouterLinks,
     RouteTable,
     deliver,
     explain_undelivered,
@@ -37,7 +38,7 @@ def warning(bgp, delivery, *, node=A, view=None, up=()):
         endpoints=ends(A, B),
         view=view or make_view(),
         bgp=bgp,
-        sessions={B if node == A else A: {session_id(*each) for each in up}},
+        links=RouterLinks({B if node == A else A: {session_id(*each) for each in up}}),
     )
     return explain_undelivered(delivery, others)
 

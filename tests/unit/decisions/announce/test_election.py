@@ -7,7 +7,14 @@ from tests.support.announcing import B_WINS, A, B, ad, ends, make_node, make_vie
 from tests.support.builders import make_service
 from tests.support.routing import bgp_ad, parse_routing, peer_object
 
-from ferrolb.decisions.announce import Advertise, Election, Sharers, find_reason, unlisted_reasons
+from ferrolb.decisions.announce import (
+    Advertise,
+    Election,
+    RouterLinks,
+    Sharers,
+    find_reason,
+    unlisted_reasons,
+)
 from ferrolb.decisions.election import CURRENT_RULES, Rules
 
 SERVICE, LOCAL = make_service(status=B_WINS), make_service(status=B_WINS, local=True)
@@ -88,4 +95,4 @@ def test_a_node_in_maintenance_leaves_its_routes_only_to_one_with_a_session():
     election = election_with(RESTING).bgp(SERVICE, bgp)
     assert (election.may_give_way(A), election.may_give_way(B)) == (False, True)
     assert election.decide(B, bgp).reason == "nodeInMaintenance"
-    assert isinstance(election.decide(B, bgp, sessions={A: frozenset()}), Advertise)
+    assert isinstance(election.decide(B, bgp, links=RouterLinks({A: frozenset()})), Advertise)

@@ -11,7 +11,7 @@ from tests.support.announcing import A, B, ad, ends, gossiping, knowing, make_no
 from tests.support.builders import make_service
 from tests.support.routing import bgp_ad, parse_routing, peer_object
 
-from ferrolb.decisions.announce import Advertise, decide_routes, judge, session_id
+from ferrolb.decisions.announce import Advertise, RouterLinks, decide_routes, judge, session_id
 from ferrolb.decisions.election import (
     MARK,
     PROTOCOL,
@@ -56,7 +56,9 @@ def situation(a, b, *, is_metallb=False, **of_b):
 
 def routing(a, b, *, session_of_b=UP, **of_b):
     inputs, sessions = (LOCAL, *situation(a, b, **of_b), BGP), {A: UP, B: session_of_b}
-    decisions = {node: decide_routes(*inputs, node=node, sessions=sessions) for node in (A, B)}
+    decisions = {
+        node: decide_routes(*inputs, node=node, links=RouterLinks(sessions)) for node in (A, B)
+    }
     return {node for node, decision in decisions.items() if isinstance(decision, Advertise)}
 
 

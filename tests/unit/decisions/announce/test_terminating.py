@@ -18,7 +18,7 @@ from tests.support.announcing import (
 from tests.support.builders import make_service
 from tests.support.routing import bgp_ad, parse_routing, peer_object
 
-from ferrolb.decisions.announce import Advertise, decide, decide_routes, session_id
+from ferrolb.decisions.announce import Advertise, RouterLinks, decide, decide_routes, session_id
 from ferrolb.decisions.election import (
     Rules,
 )
@@ -51,7 +51,9 @@ def routes(*objects: Any, up=("router",), ends=ROLLOUT, service=LOCAL, **view: A
     """Return peer and IP version of A's routes; `up` are B's IPv4 sessions, None if unknown."""
     bgp = parse_routing(*(objects or (PEER, bgp_ad())), labels={"node": A})
     sessions = {} if up is None else {B: frozenset(session_id(name, 4) for name in up)}
-    found = decide_routes(service, ends, make_view(**view), bgp, node=A, sessions=sessions)
+    found = decide_routes(
+        service, ends, make_view(**view), bgp, node=A, links=RouterLinks(sessions)
+    )
     by_peer = found.routes if isinstance(found, Advertise) else {}
     return {f"{peer}/{one.prefix.version}" for peer, some in by_peer.items() for one in some}
 

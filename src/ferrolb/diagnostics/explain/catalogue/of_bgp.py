@@ -187,6 +187,19 @@ NO_GRACEFUL_RESTART = Entry(
     remedy="Enable graceful restart on the router.",
 )
 
+BACKUP_ROUTE = Entry(
+    "backupRoute",
+    Severity.OK,
+    (Kind.NODE, Kind.SERVICE),
+    "{node} sends backup routes, because {why}: routers use them only if they have no other",
+    ("keep {node} running until {other} advertises again",),
+    meaning=(
+        "A node would leave a route to another, whose speaker is absent, is not heard or lacks a "
+        "session. So it sends [a backup](bgp.md#backup-routes)."
+    ),
+    remedy="Keep the node running, since it may carry the traffic. Repair the other node.",
+)
+
 FAMILY_NOT_CONFIGURED = Entry(
     "familyNotCarried",
     Severity.ERROR,

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.config import ConditionReason, read_conditions
 from ferrolb.decisions.dead_nodes import DROP_LABEL, DROPPING, read_silence_report
 from ferrolb.diagnostics.explain import kubectl
+from ferrolb.diagnostics.explain.backups import backup_routes
 from ferrolb.diagnostics.explain.catalogue import of_failover
 from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.failover_time import needless_failovers
@@ -136,6 +137,7 @@ def _staying_marks(decisions: Decisions) -> Iterator[Finding]:
 
 
 FAILOVER: Final = (
+    Check("backup routes", backup_routes, needs_facts=True),
     Check("endpoints on silent nodes", _endpoints_on_silent_nodes, needs_facts=True),
     Check("marked Pods", _staying_marks, needs_facts=True),
     Check("needless failovers", needless_failovers, needs_facts=True),

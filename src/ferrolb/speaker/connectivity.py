@@ -1,0 +1,71 @@
+"""Asks witnesses whether this node is still connected; `Witnesses` weighs their answers."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import closing
+from ipaddress import ip_address
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.failover import Witness
+from ferrolb.platform import clock
+from ferrolb.platform.net import Echoes, is_listening
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
+    from ferrolb.model import IPAddress
+    from ferrolb.speaker.interfaces.component import Interfaces
+    from ferrolb.speaker.members.failover import Failover
+
+AGAIN_S: Final = 0.25
+"""The least time between two ARP or NDP requests to a host. They share the ARP rate limit."""
+
+
+class Connectivity:
+    """Sends the requests of the components that the failover machine does not run."""
+
+    def __init__(self, interfaces: Interfaces, failover: Failover) -> None:
+        self._interfaces = interfaces
+        self._witnesses = witnesses = failover.machine.witnesses
+        failover.report_replies(
+            lambda name, ip: witnesses.on_answer(Witness(ip, name), now=clock.now())
+        )
+
+    async def is_connected(
+        self,
+        asked: Collection[Witness],
+        *,
+        ports: Iterable[tuple[IPAddress, int]] = (),
+        since: float,
+        limit_s: float,
+    ) -> bool:
+        """Return after `limit_s` whether a witness answers, or one of its `ports` does.
+
+        `since` is when the silence began that is to be judged.
+        """
+        witnesses = self._witnesses
+        began = clock.now()
+        with closing(Echoes()) as echoes:
+            for witness in asked:
+                if not witness.interface:
+                    echoes.send(witness.host)
+                    witnesses.on_request(witness, now=began)
+                elif began >= witnesses.asked_at(witness) + AGAIN_S:
+                    self._request(witness, began)
+            connecting = (self._connect(ip, port, limit_s) for ip, port in ports)
+            await asyncio.gather(*connecting, asyncio.sleep(limit_s))
+            for ip in echoes.take_replies():
+                witnesses.on_answer(Witness(ip), now=clock.now())
+        return witnesses.is_connected(asked, since=min(since, began - AGAIN_S))
+
+    def _request(self, witness: Witness, now: float) -> None:
+        ip, name = witness
+        budget = self._interfaces.budget
+        if ip.version == 6 or budget.take(name, frames=1, is_probe=False, now=now) is None:
+            self._interfaces.frames.probe_through(name, ip, None, is_ordinary=True)
+            self._witnesses.on_request(witness, now=now)
+
+    async def _connect(self, ip: IPAddress, port: int, limit_s: float) -> None:
+        if await is_listening(ip, port, limit_s=limit_s) is not None:
+            self._witnesses.on_answer(Witness(ip_address(ip.packed)), now=clock.now())  # unscoped

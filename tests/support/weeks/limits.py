@@ -192,20 +192,6 @@ def dead_node_without_bfd(breach, world):
     return breach.fault is Fault.BAD_ROUTE and is_silent and not world.settings.is_production
 
 
-@LIMITS.stated(
-    "bgp.md",
-    "If n1 has lost its own session with that router too, n1 waits until that session has been up "
-    "for 12 s",
-)
-def maintenance_awaits_the_others_sessions(breach, world):
-    """Only while a node that is not in maintenance may be about to reconnect."""
-    if breach.fault is not Fault.NO_ROUTE:
-        return False
-    connected = set(filter(world.router.could_have_session, breach.nodes))
-    marked = set(filter(world.is_in_maintenance, breach.nodes))
-    return connected <= marked < breach.nodes
-
-
 @LIMITS.stated("bgp.md", "the router keeps the routes for up to 120 s")
 def graceful_restart(breach, world):
     """Not on a drained node: its speaker withdraws the routes when it stops."""

@@ -106,7 +106,7 @@ def paths(lab: Lab, router: Router, ip: str) -> tuple[set[str], set[str]]:
     Among equal routes FRR and BIRD would choose all, and the others n1 for its lower router ID.
     """
     table = lab.exec(HOST, TABLES[router.name]).stdout
-    chosen = "".join(re.findall(r"^\*>.*", table, re.MULTILINE))
+    chosen = "".join(re.findall(r"^I?\*>.*", table, re.MULTILINE))
     if router.name in (FRR.name, BIRD.name):
         chosen = lab.exec(HOST, ("ip", "route", "show", ip)).stdout
     return {node for node in (N1, N2) if node in table}, {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import closing
-from ipaddress import ip_address
+from ipaddress import IPv6Address
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover import Witness
@@ -14,7 +14,6 @@ from ferrolb.platform.net import Echoes, is_listening
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
-    from ferrolb.model import IPAddress
     from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.members.failover import Failover
 
@@ -36,7 +35,7 @@ class Connectivity:
         self,
         asked: Collection[Witness],
         *,
-        ports: Iterable[tuple[IPAddress, int]] = (),
+        ports: Iterable[tuple[Witness, int]] = (),
         since: float,
         limit_s: float,
     ) -> bool:
@@ -53,7 +52,7 @@ class Connectivity:
                     witnesses.on_request(witness, now=began)
                 elif began >= witnesses.asked_at(witness) + AGAIN_S:
                     self._request(witness, began)
-            connecting = (self._connect(ip, port, limit_s) for ip, port in ports)
+            connecting = (self._connect(each, port, limit_s) for each, port in ports)
             await asyncio.gather(*connecting, asyncio.sleep(limit_s))
             for ip in echoes.take_replies():
                 witnesses.on_answer(Witness(ip), now=clock.now())
@@ -66,6 +65,9 @@ class Connectivity:
             self._interfaces.frames.probe_through(name, ip, None, is_ordinary=True)
             self._witnesses.on_request(witness, now=now)
 
-    async def _connect(self, ip: IPAddress, port: int, limit_s: float) -> None:
+    async def _connect(self, witness: Witness, port: int, limit_s: float) -> None:
+        ip, name = witness
+        if ip.version == 6 and ip.is_link_local and name:
+            ip = IPv6Address(f"{ip}%{name}")
         if await is_listening(ip, port, limit_s=limit_s) is not None:
-            self._witnesses.on_answer(Witness(ip_address(ip.packed)), now=clock.now())  # unscoped
+            self._witnesses.on_answer(witness, now=clock.now())

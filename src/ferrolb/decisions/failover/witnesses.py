@@ -31,7 +31,7 @@ class RouterContact(NamedTuple):
     """What this node's sessions with a BGP router show."""
 
     interface: str = ""
-    """That of an unnumbered peer."""
+    """That of an unnumbered peer, or its VRF. A ping would not take it."""
     message_at: float = -inf
     """When its last BGP message came."""
     bfd_at: float = -inf
@@ -45,7 +45,10 @@ class Witnesses:
         self._asked_at: dict[Witness, float] = {}
         self._answered_at: dict[Witness, float] = {}
         self.routers: Callable[[], Mapping[IPAddress, RouterContact]] = dict
-        """Returns the routers of this node's BGPPeers."""
+
+    def follow_routers(self, routers: Callable[[], Mapping[IPAddress, RouterContact]]) -> None:
+        """Set what returns the routers of this node's BGPPeers."""
+        self.routers = routers
 
     def routers_on(self, interface: NodeInterface) -> list[IPAddress]:
         """Return the routers that should answer ARP or NDP on an interface."""

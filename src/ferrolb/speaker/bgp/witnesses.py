@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from ipaddress import IPv6Address
 from math import inf
 from typing import TYPE_CHECKING, Final
 
@@ -28,12 +27,16 @@ class RouterWitnesses:
         self._native = native
         self._connectivity = connectivity
         self._machine = failover.machine
-        self._machine.witnesses.routers = self._contacts
+        self._machine.witnesses.follow_routers(self._contacts)
         self.peers: tuple[BgpPeer, ...] = ()
+
+    def set_peers(self, peers: tuple[BgpPeer, ...]) -> None:
+        """Use the routers of these BGPPeers."""
+        self.peers = peers
 
     async def answer(self, *, since: float, limit_s: float, insists: bool) -> bool:
         """Return whether a router is heard. Only with `insists` is it sent more than a ping."""
-        asked = [*map(Witness, self._contacts())]
+        asked = [Witness(ip, router.interface) for ip, router in self._contacts().items()]
         if insists:
             asked += self._machine.ways_to_routers()
         ports = self._ports() if insists else ()
@@ -42,21 +45,20 @@ class RouterWitnesses:
         )
 
     def _contacts(self) -> dict[IPAddress, RouterContact]:
-        found = {peer.address: RouterContact() for peer in self.peers if peer.address}
+        found = {peer.address: RouterContact(peer.vrf) for peer in self.peers if peer.address}
         for router in self._native.routers():
             bfd = self._native.bfd.status_of(router)
             lag_s = bfd.detection_time_ms / 1000 + BFD_REPORT_S if bfd and bfd.is_up else inf
             if router.address is not None:
+                device = router.peer.interface or router.peer.vrf
                 message_at = router.machine.counters.received_at
-                contact = RouterContact(router.peer.interface, message_at, clock.now() - lag_s)
-                found[router.address] = contact
+                found[router.address] = RouterContact(device, message_at, clock.now() - lag_s)
         return found
 
-    def _ports(self) -> Iterator[tuple[IPAddress, int]]:
+    def _ports(self) -> Iterator[tuple[Witness, int]]:
         """Yield the routers' BGP ports. One with a password would log the unsigned attempt."""
         found = {router.peer.name: router.address for router in self._native.routers()}
         for peer in self.peers:
             ip = peer.address or found.get(peer.name)
             if ip is not None and not (peer.vrf or peer.password):
-                needs_scope = ip.version == 6 and ip.is_link_local and peer.interface
-                yield IPv6Address(f"{ip}%{peer.interface}") if needs_scope else ip, peer.port
+                yield Witness(ip, peer.interface), peer.port

@@ -108,6 +108,8 @@ class Endpoints:
     """The nodes with usable endpoints of which none is ready; includes `terminating`."""
     is_draining: bool = False
     """Whether a terminating endpoint still serves, and may have connections: it is not only UDP."""
+    has_draining_flows: bool = False
+    """Whether a terminating endpoint still serves, and has a port that is not TCP."""
     arriving: frozenset[NodeName] = frozenset()
     """The nodes with a new ready endpoint whose service proxy is still awaited."""
     refusing: frozenset[NodeName] = frozenset()

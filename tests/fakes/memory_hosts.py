@@ -55,6 +55,8 @@ class Host:
         # What a test may change
         self.is_cut = False
         """No packet passes, although the interfaces have a carrier."""
+        self.blocked_ports = set()
+        """The same for the interfaces with these names."""
         self.is_killed = False
         """Its program reaches nobody, but the kernel answers."""
         self.awaits_arp = False
@@ -71,6 +73,8 @@ class Host:
         self.has_healthy_proxy = True
         self.has_net_admin = True
         self.rp_filter = 0
+        self.source_filters = set()
+        """The names of the interfaces from which the switch takes no foreign source address."""
         self.ports = {KUBELET_PORT}
         self.refused_sockets = set()
         """The names of interfaces on which no packet socket can be opened."""
@@ -79,7 +83,7 @@ class Host:
         # What its program has opened or written
         self.sockets = []
         self.rules = {}
-        self.monitor = self.gossip = self.streams = self.bfd = None
+        self.monitor = self.gossip = self.streams = self.bfd = self.source_probes = None
         self.health = self.registry = self.webhooks = self.bgp_status = self.bgp_listener = None
         self.interfaces = {}
         self.segments = {}
@@ -114,7 +118,8 @@ class Host:
         )
 
     def plugged(self):
-        return [one for one in self.interfaces.values() if one.has_carrier and not self.is_cut]
+        linked = (one for one in self.interfaces.values() if one.has_carrier and not self.is_cut)
+        return [one for one in linked if one.name not in self.blocked_ports]
 
     def reach_router(self, ip):
         """Return the router that gets this host's packets to an address, if any."""
@@ -125,6 +130,9 @@ class Host:
         """Return the host that gets this one's packets to an address, if any."""
         if self.is_killed or self.awaits_arp or not self.plugged():
             return None
+        for one in self.interfaces.values() if self.blocked_ports else ():
+            if one.name in self.blocked_ports and any(ip in subnet for subnet in one.subnets):
+                return None
         for host in self.network.hosts.values():
             if any(ip in interface.addresses for interface in host.plugged()):
                 return host

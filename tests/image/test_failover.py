@@ -17,7 +17,10 @@ def test_a_failover_waits_for_no_import(image: BuiltImage, start_lab, flags):
     [libraries] = image.root.glob("usr/lib/*-linux-gnu")
     [loader] = libraries.glob("ld-linux-*")
     python = loader, "--library-path", libraries, (image.root / "usr/bin/python3").resolve()
-    command = map(str, (*python, "-I", "-X", "importtime", image.root / "speaker"))
+    as_installed = (
+        () if flags else ("setpriv", "--bounding-set=-net_admin", "--inh-caps=-net_admin")
+    )
+    command = map(str, (*as_installed, *python, "-I", "-X", "importtime", image.root / "speaker"))
     lab = start_lab(name="imports", speaker_command=tuple(command), speaker_arguments=flags)
     cluster = LabCluster(folder=lab.folder, kubeconfig=lab.kubeconfig, lab=lab)
     for node in NODES:

@@ -344,9 +344,9 @@ def test_the_rules_hold_nothing_that_does_not_expire(cluster):
     for family in ("ip", "ip6"):
         listed = json.loads(cluster.on("n2", "nft", "-j", "list", "table", family, "ferrolb"))
         sets = [one[kind] for one in listed["nftables"] for kind in ("set", "map") if kind in one]
-        assert [one["timeout"] for one in sets] == [300] * 6
+        assert [one["timeout"] for one in sets] == [195] * 6
         (addresses,) = (one["elem"] for one in sets if one["name"] == "addresses")
-        assert all(0 < one["elem"]["expires"] <= 300 for one in addresses)
+        assert all(0 < one["elem"]["expires"] <= 195 for one in addresses)
 
 
 @pytest.mark.parametrize(
@@ -383,6 +383,18 @@ def test_rules_that_another_program_removes_come_back(cluster):
                 deadline_s=20,  # the routine renewal comes after a minute
             )
         cluster.move_to("n2")
+
+
+def test_a_source_filter_is_an_obstacle_while_it_is_there(cluster):
+    chain = "add chain netdev guard n3 { type filter hook ingress device p-n3 priority 0; }"
+    rule = "add rule netdev guard n3 ip saddr 198.18.0.0/15 drop"
+    cluster.on("sw", "nft", f"add table netdev guard; {chain}; {rule}")
+    cluster.lab.fault("restart", "n3")
+    wait_until("n3 says why", lambda: "source address" in cluster.facts("n3").obstacle)
+    assert not cluster.facts("n1").obstacle
+    cluster.on("sw", "nft", "delete table netdev guard")
+    cluster.restart("n3")
+    wait_until("n3 keeps connections", lambda: not cluster.facts("n3").obstacle)
 
 
 def test_packets_stay_on_the_clients_segment_also_with_a_small_kernel(cluster):

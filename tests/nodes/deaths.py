@@ -63,7 +63,10 @@ def exposed(name, ip, *, labels=None, **spec):
 
 
 def opt_in(cluster, *, leader, standby):
-    """Turn the feature on by annotations, as under the operator, with two controllers."""
+    """Turn the feature on by annotations, as under the operator, with two controllers.
+
+    The speakers get the fast failover, so that a cut of a few seconds marks Pods.
+    """
     cluster.apply(_ROLE.read_text())
     cluster.kubectl(
         *("create", "rolebinding", "dead-endpoints", "--clusterrole=metallb-system:dead-endpoints"),
@@ -81,7 +84,8 @@ def opt_in(cluster, *, leader, standby):
     }
     annotated = {"metadata": {"annotations": LABEL}}
     at_once = {"rollingUpdate": {"maxUnavailable": "100%"}}
-    _roll_out(cluster, "daemonset/speaker", template=annotated, updateStrategy=at_once)
+    fast = {"metadata": {"annotations": LABEL | {"ferrolb.io/failover-time": "300ms"}}}
+    _roll_out(cluster, "daemonset/speaker", template=fast, updateStrategy=at_once)
     cluster.kubectl("cordon", standby)
     _roll_out(
         cluster,

@@ -14,6 +14,7 @@ from tests.fakes.memory_router import LINK_LOCAL, RoutedLoop, Router
 from tests.programs import manifests, objects, sights
 
 from ferrolb.controller import ControllerOptions, run_controller
+from ferrolb.decisions.failover import FailoverTimes
 from ferrolb.speaker import GossipOptions, SpeakerOptions, run_speaker
 
 AT_ONCE_S = 0.2
@@ -32,6 +33,9 @@ TAKEAWAY_S = 5.0
 """A Service keeps an address so long after its pool has lost it."""
 HOLD_S = 7.5 + AT_ONCE_S
 """Speakers await further deletions for 0.5 s, and use a former configuration for up to 7 s."""
+
+FAST_FAILOVER_S = 0.3
+"""As in a lab, unless the flags `gossip` have `failover_time_s` or `failover_times`."""
 
 CONTROLLER = ("c1",)
 ONE_SPEAKER = ("n1",)
@@ -131,10 +135,13 @@ class Cluster:
             flags = self._described.get("Flags controller", {})
             await run_controller(ControllerOptions(**_COMMON, pod_name=name, **flags))
             return
+        settings = {"tuning_file": _NO_FILE, **self._described.get("Flags gossip", {})}
+        fixed_s = settings.pop("failover_time_s", FAST_FAILOVER_S)
+        settings.setdefault("failover_times", FailoverTimes.fixed(fixed_s))
         gossip = GossipOptions(
             bind_address=ip_address(self.get(f"Pod {name}")["status"]["podIP"]),
             labels="component=speaker",
-            **{"tuning_file": _NO_FILE, **self._described.get("Flags gossip", {})},
+            **settings,
         )
         flags = {"exclude_file": _NO_FILE, **self._speaker_flags(name)}
         flags["gossip"] = gossip if flags.get("gossip", True) else None

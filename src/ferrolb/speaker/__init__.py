@@ -55,7 +55,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ferrolb.platform.runtime import default_failover_time
+from ferrolb.platform.runtime import short_failover_time
 from ferrolb.speaker.options import (
     BGP_TYPES,
     DEFAULT_GOSSIP_PORT,
@@ -81,8 +81,8 @@ __all__ = [
     "FailoverProfile",
     "GossipOptions",
     "SpeakerOptions",
-    "default_failover_time",
     "run_speaker",
+    "short_failover_time",
 ]
 
 

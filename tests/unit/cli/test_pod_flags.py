@@ -41,9 +41,9 @@ def test_the_firmware_chooses_only_the_default(firmware, seconds, tmp_path, monk
     monkeypatch.setenv("FERROLB_DMI_DIR", str(tmp_path))
     for name, text in zip(Firmware._fields, firmware, strict=False):
         (tmp_path / name).write_text(f"{text}\n", encoding="latin-1")
-    assert options_of().gossip.failover_time_s == seconds
-    assert options_of("--failover-time=0.3s").gossip.failover_time_s == 0.3
-    assert options_of(failover_time="0.3s").gossip.failover_time_s == 0.3
+    assert options_of().gossip.failover_times == (4.5, seconds)
+    assert options_of("--failover-time=0.3s").gossip.failover_times == (0.3, 0.3)
+    assert options_of(failover_time="0.3s").gossip.failover_times == (0.3, 0.3)
 
 
 @pytest.mark.parametrize(
@@ -58,9 +58,9 @@ def test_the_cpu_shows_a_hypervisor_that_the_firmware_hides(cpu, seconds, tmp_pa
     (tmp_path / "cpuinfo").write_text(f"processor\t: 0\n{cpu}\n")
     monkeypatch.setattr(hypervisor, "_CPU_INFO", tmp_path / "cpuinfo")
     monkeypatch.setattr(hypervisor, "_DMI_FOLDER", tmp_path)
-    assert options_of().gossip.failover_time_s == 0.3  # as in a lab
+    assert options_of().gossip.failover_times == (4.5, 0.3)  # as in a lab
     monkeypatch.delenv("FERROLB_DMI_DIR")
-    assert options_of().gossip.failover_time_s == seconds
+    assert options_of().gossip.failover_times == (4.5, seconds)
     assert time_of_vip() == seconds
     assert time_of_vip("--failover-time=1s") == 1
 
@@ -81,7 +81,7 @@ def test_each_annotation_stands_for_its_flag():
         keep_connections="true",
     )
     gossip = options.gossip
-    assert (gossip.failover_time_s, gossip.restart_grace_s) == (1.5, 120)
+    assert (gossip.failover_times.long_s, gossip.restart_grace_s) == (1.5, 120)
     assert (gossip.failover_profile, gossip.forwarding_check) == ("metallb", "off")
     assert options.drops_dead_endpoints
     assert options.cordon_is_maintenance
@@ -94,7 +94,7 @@ def test_flags_and_variables_win(monkeypatch):
     options = options_of(
         "--drop-dead-endpoints=false", drop_dead_endpoints="true", failover_time="5"
     )
-    assert (options.drops_dead_endpoints, options.gossip.failover_time_s) == (False, 1)
+    assert (options.drops_dead_endpoints, options.gossip.failover_times.long_s) == (False, 1)
     assert options.gossip.failover_time_source == "the variable FERROLB_FAILOVER_TIME"
     assert ["takes precedence" in why for why in options.pod_settings.ignored] == [True, True]
 

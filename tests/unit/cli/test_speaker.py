@@ -86,8 +86,8 @@ def test_failover_profile(parse, arguments, variable, expected):
 
 
 def test_failover_time(parse):
-    assert parse("--failover-time=3s", **ENVIRONMENT).gossip.failover_time_s == 3
-    assert parse(**ENVIRONMENT, FERROLB_FAILOVER_TIME="500ms").gossip.failover_time_s == 0.5
+    assert parse("--failover-time=3s", **ENVIRONMENT).gossip.failover_times == (3, 3)
+    assert parse(**ENVIRONMENT, FERROLB_FAILOVER_TIME="500ms").gossip.failover_times == (0.5, 0.5)
 
 
 @pytest.mark.rule("C-11")

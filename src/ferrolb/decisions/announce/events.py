@@ -144,13 +144,18 @@ def pods_not_reached() -> EventNote:
     )
 
 
-def needless_failover(node: NodeName, *, silent_s: float, failover_s: float) -> EventNote:
+def needless_failover(
+    node: NodeName, *, silent_s: float, failover_s: float, has_kept_connections: bool = False
+) -> EventNote:
     """Return the warning that a node has returned soon after its addresses have moved."""
+    harm = (
+        "but its TCP connections were kept" if has_kept_connections else "which breaks connections"
+    )
     return EventNote(
         EventType.WARNING,
         "needlessFailover",
         f"{node} was silent for {silent_s:g} s and returned without a restart. Its addresses had "
-        f"moved after its failover time of {failover_s:g} s, which breaks connections. If such "
+        f"moved after its failover time of {failover_s:g} s, {harm}. If such "
         f"pauses are normal, raise the failover time: `ferrolb explain node {node}` says how",
     )
 

@@ -41,12 +41,13 @@ class OtherNodes:
         self._speakers = speakers
         self._watch = watch
         self._also_watched: frozenset[NodeName] = frozenset()
+        self._carriers: frozenset[NodeName] = frozenset()
         self.watched: list[NodeName] = []
         """The nodes of which this speaker is one of the two regular watchers."""
 
     def choose_watched(self) -> None:
         """Update `watched`, because the owners or the speakers have changed."""
-        others = (self._ctx.owners | self._also_watched) - {self._node}
+        others = (self._ctx.owners | self._also_watched | self._carriers) - {self._node}
         self.watched = sorted(filter(self._ctx.cluster.watches, others))
 
     def watch_also(self, nodes: frozenset[NodeName]) -> None:
@@ -54,6 +55,22 @@ class OtherNodes:
         if nodes != self._also_watched:
             self._also_watched = nodes
             self._pending.must_review = True
+
+    def watch_carriers(self, nodes: frozenset[NodeName]) -> bool:
+        """Do the same for the nodes that packets are passed to; return whether they are new."""
+        if nodes == self._carriers:
+            return False
+        self._carriers = nodes
+        self._pending.must_review = True
+        return True
+
+    def doubted(self) -> dict[NodeName, float]:
+        """Return the nodes that miss some speaker's pings, and since when."""
+        return self._watch.doubted()
+
+    def has_ended(self, node: NodeName) -> bool:
+        """Return whether a node's speaker has exited, and the next one has not yet started."""
+        return self._speakers.has_ended(node)
 
     def silence_report(self) -> SilenceReport:
         """Return which nodes of `watch_also` this speaker watches and misses.

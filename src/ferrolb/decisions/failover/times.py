@@ -1,14 +1,25 @@
-"""How long a node may be silent before it counts as dead: limits, and the default by firmware."""
+"""How long a node may be silent before it counts as dead: the defaults and the limits.
+
+A move breaks open connections, while a pause only delays them. So a node gets the *long* time,
+unless a move costs nothing more: its connections are kept, or its speaker has ended, so that it is
+probably shutting down. Then it gets the *short* time of its kind of machine.
+"""
 
 from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+LONG_FAILOVER_S: Final = 4.5
+"""It outlasts the pauses that MetalLB outlasts, and ends before MetalLB's 5 to 7 s do.
+
+A dead node's clients are then reset by Linux's fifth retransmission, after about 6.3 s.
+"""
+
 PHYSICAL_FAILOVER_S: Final = 0.3
-"""The default, and the least time. In less, a few lost packets look like a node's death."""
+"""The short time, and the least. In less, a few lost packets look like a node's death."""
 
 VIRTUAL_FAILOVER_S: Final = 3.0
-"""The default on a virtual machine, which snapshots and live migrations pause."""
+"""The short time on a virtual machine, which snapshots and live migrations pause."""
 
 MAX_FAILOVER_S: Final = 30.0
 """Soon after this time, Kubernetes declares the node not ready."""
@@ -38,6 +49,18 @@ _HYPERVISORS: Final = (
 
 _VIRTUAL_PRODUCTS: Final = ("ahv", "droplet", "virtual machine", "vserver")
 """The virtual machines of makers that may also sell metal, such as Nutanix and Microsoft."""
+
+
+class FailoverTimes(NamedTuple):
+    """The two failover times of a node. A time that the user has set is both."""
+
+    long_s: float = LONG_FAILOVER_S
+    short_s: float = PHYSICAL_FAILOVER_S
+
+    @classmethod
+    def fixed(cls, seconds: float) -> FailoverTimes:
+        """Return the times of a node whose user has set one."""
+        return cls(seconds, seconds)
 
 
 class Firmware(NamedTuple):

@@ -11,11 +11,11 @@ from ferrolb.diagnostics.explain.catalogue import of_failover
 from ferrolb.diagnostics.explain.finding import time_of
 from ferrolb.diagnostics.explain.remedy import Remedy
 from ferrolb.diagnostics.explain.settings import set_failover_time
-from ferrolb.diagnostics.report import Cause, Severity
+from ferrolb.diagnostics.report import Cause, Severity, name_some
 from ferrolb.model import NodeName
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable
 
     from ferrolb.decisions.config import NeedlessMoveFacts, NodeFacts
     from ferrolb.diagnostics.explain.catalogue import Finding
@@ -25,17 +25,47 @@ if TYPE_CHECKING:
 _MARGIN: Final = 1.5
 """The advised time, as a multiple of the longest silence."""
 
+_MAX_LINES: Final = 3
+_KEPT: Final = "but its TCP connections were kept"
 
-def failover_line(facts: NodeFacts) -> Iterator[Cause]:
-    """Yield the line of `explain node` with the failover time, unless the speaker is too old."""
-    gossip = facts.gossip
-    if gossip is None or not gossip.failover_time_source:
-        return
-    report = read_report(gossip.mark.encode())
-    if report is None or report.failover_s is None:
-        yield Cause("failover time", "5 to 8 s, by MetalLB's timing")
-    else:
-        yield Cause("failover time", f"{report.failover_s:g} s, from {gossip.failover_time_source}")
+
+def failover_lines(nodes: Iterable[NodeFacts]) -> list[Cause]:
+    """Return the failover times of these nodes with their reasons, and how to shorten a long one.
+
+    The nodes are named only if they differ.
+    """
+    by_text: dict[str, list[str]] = {}
+    advice = []
+    for facts in nodes:
+        gossip = facts.gossip
+        if gossip is None or not gossip.failover_time_source:
+            continue
+        report = read_report(gossip.mark.encode())
+        if report is None or report.failover_s is None:
+            text = "5 to 8 s, by MetalLB's timing"
+        else:
+            text = f"{report.failover_s:g} s, from {gossip.failover_time_source}"
+            if report.short_failover_s:
+                advice.append(_how_to_shorten(facts, report.short_failover_s))
+        by_text.setdefault(text, []).append(facts.node)
+    commonest = sorted(by_text.items(), key=lambda item: -len(item[1]))[:_MAX_LINES]
+    lines = [
+        Cause("failover time", text if len(by_text) == 1 else f"on {name_some(names)}: {text}")
+        for text, names in commonest
+    ]
+    return [*lines, *advice[:1]]
+
+
+def _how_to_shorten(facts: NodeFacts, short_s: float) -> Cause:
+    step = (
+        "turn on --keep-connections"
+        if facts.connections is None
+        else "get --keep-connections to work"
+    )
+    return Cause(
+        f"for {short_s:g} s",
+        f"{step} on all nodes, or set --failover-time and let pauses break connections",
+    )
 
 
 def needless_moves(decisions: Decisions) -> list[NeedlessMoveFacts]:
@@ -71,6 +101,7 @@ def _move_finding(decisions: Decisions, move: NeedlessMoveFacts) -> Finding:
         silent_s=f"{move.silent_s:g}",
         failover_s=f"{move.failover_s:g}",
         time=time_of(move.at),
+        harm=_KEPT if move.has_kept_connections else "which broke connections",
         fix=fix.with_side_effects(_side_effect_of_rollout(decisions)),
     )
 

@@ -8,7 +8,7 @@ from ferrolb.diagnostics.explain import segment
 from ferrolb.diagnostics.explain.backups import backup_route
 from ferrolb.diagnostics.explain.catalogue import Finding, Kind, of_answers, of_layer2
 from ferrolb.diagnostics.explain.exclusions import node_obstacle
-from ferrolb.diagnostics.explain.failover_time import failover_line
+from ferrolb.diagnostics.explain.failover_time import failover_lines
 from ferrolb.diagnostics.explain.finding import answer_of, not_found, time_of
 from ferrolb.diagnostics.explain.forwarding import not_serving, probation_lines
 from ferrolb.diagnostics.explain.gossip import without_api
@@ -51,7 +51,7 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
     lines += cordon_line(decisions, name)
     if facts := decisions.facts.get(name):
         lines.append(Cause("speaker", f"{facts.version}, since {time_of(facts.started)}"))
-        lines += failover_line(facts)
+        lines += failover_lines([facts])
         lines += probation_lines(decisions, name)
         lines += _traffic_for_other_nodes(decisions, name)
         lines += [

@@ -23,7 +23,7 @@ _IPV6_MINHOPCOUNT: Final = 73
 _MAXTTL: Final = 255
 _RECEIVE_BYTES: Final = 64
 
-_ETHER_TYPES: Final = {4: _ETH_P_IP, 6: bpf.ETH_P_IPV6}
+ETHER_TYPES: Final = {4: _ETH_P_IP, 6: bpf.ETH_P_IPV6}
 _MIN_TTL: Final = {4: (socket.IPPROTO_IP, _IP_MINTTL), 6: (socket.IPPROTO_IPV6, _IPV6_MINHOPCOUNT)}
 """Used instead of a BPF filter, which on a TCP socket can need `NET_ADMIN`."""
 
@@ -92,7 +92,7 @@ class SynProbes:
     def _write(self, packet: bytes, syn: Syn) -> None:
         version = syn.ip.version
         sock = self._sockets.get(version) or self._open(version)
-        sock.sendto(packet, (syn.interface, _ETHER_TYPES[version], 0, 0, syn.mac))
+        sock.sendto(packet, (syn.interface, ETHER_TYPES[version], 0, 0, syn.mac))
 
     def _read(self, version: int) -> None:
         with suppress(OSError):
@@ -105,7 +105,7 @@ class SynProbes:
 
     def _open(self, version: int) -> socket.socket:
         kind = socket.SOCK_DGRAM | socket.SOCK_NONBLOCK
-        sock = socket.socket(socket.AF_PACKET, kind, socket.htons(_ETHER_TYPES[version]))
+        sock = socket.socket(socket.AF_PACKET, kind, socket.htons(ETHER_TYPES[version]))
         self._sockets[version] = sock
         bpf.attach(sock, bpf.syn_ack_filter(HEADER_BYTES[version], self._tag))
         asyncio.get_running_loop().add_reader(sock, self._read, version)

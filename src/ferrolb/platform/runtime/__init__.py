@@ -17,7 +17,7 @@ from ferrolb.platform.runtime.endpoints import (
 )
 from ferrolb.platform.runtime.findings import Finding, report_lasting
 from ferrolb.platform.runtime.freezing import freeze_loaded_objects
-from ferrolb.platform.runtime.hypervisor import default_failover_time
+from ferrolb.platform.runtime.hypervisor import short_failover_time
 from ferrolb.platform.runtime.metrics_server import MetricsTls
 from ferrolb.platform.runtime.namespace import DEFAULT_NAMESPACE, own_namespace
 from ferrolb.platform.runtime.object_events import ObjectEvents
@@ -57,7 +57,6 @@ __all__ = [
     "TlsOptions",
     "UnannouncedWarner",
     "bind_socket",
-    "default_failover_time",
     "follow_certificate",
     "freeze_loaded_objects",
     "health_app",
@@ -72,5 +71,6 @@ __all__ = [
     "run_with_pod_settings",
     "serve_endpoints",
     "serve_http",
+    "short_failover_time",
     "show_certificate",
 ]

@@ -1,4 +1,4 @@
-"""Chooses the default failover time by whether firmware or CPU show a hypervisor."""
+"""Chooses the short failover time by whether firmware or CPU show a hypervisor."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ _DMI_FOLDER: Final = "/sys/class/dmi/id"
 _CPU_INFO: Final = Path("/proc/cpuinfo")
 
 
-def default_failover_time(environment: Mapping[str, str]) -> tuple[float, str]:
-    """Return this node's failover time if the user has set none, and where it comes from.
+def short_failover_time(environment: Mapping[str, str]) -> tuple[float, str]:
+    """Return the short failover time of this kind of machine, and where it comes from.
 
     `FERROLB_DMI_DIR` describes another machine, so this one's CPU is then not asked.
     Labs hide their host by it.
@@ -27,7 +27,7 @@ def default_failover_time(environment: Mapping[str, str]) -> tuple[float, str]:
         return VIRTUAL_FAILOVER_S, f"the default on a virtual machine ({firmware.hypervisor})"
     if "FERROLB_DMI_DIR" not in environment and "hypervisor" in _cpu_flags():
         return VIRTUAL_FAILOVER_S, "the default on a virtual machine (by the CPU's flags)"
-    return PHYSICAL_FAILOVER_S, "the default, as the firmware names no hypervisor"
+    return PHYSICAL_FAILOVER_S, "the default on a physical machine"
 
 
 def _cpu_flags() -> list[str]:

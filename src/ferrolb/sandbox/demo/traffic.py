@@ -21,6 +21,10 @@ REACHABLE: Final = (("named-pool", "192.168.100.5"), ("service-http", "172.31.24
 
 _DEADLINE_S: Final = 10.0
 _FAILOVER_S: Final = 15.0
+_FAILOVER_TIME: Final = (
+    "The demo's speakers have FERROLB_FAILOVER_TIME=300ms, unless you have set a time.\n"
+    "The default is 4.5 s, or 0.3 s with --keep-connections.\n"
+)
 """Until another node answers; with three nodes ten are promised."""
 _RETURN_S: Final = 15.0
 """Until the node that was dead answers again; its speaker has to start, and to find the others."""
@@ -138,6 +142,7 @@ def show_failover(lab: Lab, judge: Judge, say: Say) -> None:
         since = _strike(lab, judge, owner, ("port-down", "kill"), say)
         successor, at = _await_successor(judge.witness, ip, owner, since=since)
         say(f"\n{successor} announced {address} after {(at - since) * 1000:.0f} ms.\n")
+        say(_FAILOVER_TIME)
         _show_curl(lab, address, f"{service}, announced by {successor}", say)
     say(f"\n== {owner} comes back: its cable is reconnected, its speaker started\n\n")
     _show_return(lab, judge, owner, ("port-down", "kill"), say)

@@ -69,7 +69,7 @@ class LabStatus(msgspec.Struct, frozen=True, kw_only=True):
     programs: tuple[ProgramStatus, ...]
     faults: tuple[FaultEffect, ...] = ()
     failover_time_s: float | None = None
-    """The speakers' `--failover-time`; None: their default."""
+    """The speakers' `--failover-time`, if the lab gives them that flag."""
 
 
 class Completed(msgspec.Struct, frozen=True, kw_only=True):

@@ -269,7 +269,7 @@ class Layer2:
         self.fitness.publish()
         self._leftovers.set_interfaces(interfaces.of_node, interfaces.usable)
         reach = interfaces.announcer.reach
-        usable = (each.name for each in interfaces.usable.values() if not reach.has_no_socket(each))
+        usable = (each.name for each in interfaces.working() if not reach.has_no_socket(each))
         return self.services.set_interfaces(
             interfaces.interface_names(), usable=frozenset(usable), closed=interfaces.closed_sockets
         )

@@ -15,6 +15,8 @@ from ferrolb.platform.telemetry import get_logger
 from ferrolb.speaker.maintenance import node_subject
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from ferrolb.decisions.failover import Ownership
     from ferrolb.model import IPAddress, NodeName
     from ferrolb.speaker.members.membership import Members
@@ -35,6 +37,7 @@ _MAX_ADDRESSES: Final = 32
 @dataclass(slots=True)
 class _Silence:
     since: float
+    failover_s: float
     addresses: set[str] = field(default_factory=set)
 
 
@@ -48,6 +51,8 @@ class NeedlessMoves:
         self._silences: dict[NodeName, _Silence] = {}
         self._new: asyncio.Queue[NodeName] = asyncio.Queue()
         self._moves: deque[tuple[float, NeedlessMoveFacts]] = deque(maxlen=_MAX_MOVES)
+        self.has_kept: Callable[[NodeName, float], bool] = lambda _node, _silent_s: False
+        """Says whether a node's connections have outlasted a silence of so many seconds."""
 
     def facts(self) -> tuple[NeedlessMoveFacts, ...]:
         """Return the latest needless moves of the last hour."""
@@ -56,7 +61,7 @@ class NeedlessMoves:
     def on_taken(self, node: NodeName, ip: IPAddress, *, silent_since: float) -> None:
         """Await the return of a silent node whose address has just moved here."""
         if node not in self._silences:
-            self._silences[node] = _Silence(silent_since)
+            self._silences[node] = _Silence(silent_since, self._machine.failover_s_of(node))
             self._new.put_nowait(node)
         self._silences[node].addresses.add(str(ip))
 
@@ -83,15 +88,22 @@ class NeedlessMoves:
 
     def _report(self, name: NodeName, silence: _Silence) -> None:
         shared = self._shared
+        silent_s = shared.now() - silence.since
         move = NeedlessMoveFacts(
             node=name,
             at=shared.client.server_time or datetime.now(UTC),
-            silent_s=round(shared.now() - silence.since, 1),
-            failover_s=self._machine.failover_s_of(name),
+            silent_s=round(silent_s, 1),
+            failover_s=silence.failover_s,
             addresses=tuple(sorted(silence.addresses)[:_MAX_ADDRESSES]),
+            has_kept_connections=self.has_kept(name, silent_s),
         )
         self._moves.append((shared.now(), move))
-        note = needless_failover(name, silent_s=move.silent_s, failover_s=move.failover_s)
+        note = needless_failover(
+            name,
+            silent_s=move.silent_s,
+            failover_s=move.failover_s,
+            has_kept_connections=move.has_kept_connections,
+        )
         get_logger().warning("a failover was needless", message=note.message)
         node = shared.watches.nodes.get(("", name))
         if node is not None:

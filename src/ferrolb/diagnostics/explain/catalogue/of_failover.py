@@ -28,7 +28,7 @@ NEEDLESS_FAILOVER = Entry(
     Severity.WARNING,
     (Kind.NODE,),
     "{node} was silent for {silent_s} s at {time}, longer than its failover time of "
-    "{failover_s} s: its addresses moved needlessly, which broke connections",
+    "{failover_s} s: its addresses moved needlessly, {harm}",
     (Offer(),),
     meaning=(
         "In the last hour, a node stopped responding and came back within 10 s, without a restart."

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.runtime import DEFAULT_NAMESPACE
@@ -22,6 +23,9 @@ SECRET_FOLDER: Final = "memberlist"  # noqa: S105 - the name of a folder
 
 SERVERS: Final = {ApiKind.DEV: "devserver", ApiKind.REAL: "envtest"}
 """What `ferrolb` calls each API server, and a lab the program."""
+
+FAILOVER_VARIABLE: Final = "FERROLB_FAILOVER_TIME"
+"""A lab's speakers fail over fast. MetalLB's would refuse a flag, but ignore a variable."""
 
 _WITHOUT_NET_ADMIN: Final = ("setpriv", "--bounding-set=-net_admin", "--inh-caps=-net_admin")
 
@@ -79,6 +83,8 @@ class Commands:
             "KUBECONFIG": str(self._folder / NODE_KUBECONFIG),
             **WITHOUT_FIRMWARE,
         }
+        if self._options.has_fast_failover and FAILOVER_VARIABLE not in os.environ:
+            environment[FAILOVER_VARIABLE] = "300ms"
         arguments = [
             f"--kubeconfig={self._folder / NODE_KUBECONFIG}",
             f"--namespace={DEFAULT_NAMESPACE}",

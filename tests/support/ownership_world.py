@@ -361,7 +361,7 @@ class World(Fabric):
 
 
 def _failures_of(node):
-    if node.no_carrier and node.has_second_card:
+    if node.has_second_card and node.process.has_failed_link():
         return (FAILED,)
     return (NO_NDP,) if node.no_ndp else ()
 

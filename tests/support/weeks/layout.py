@@ -7,6 +7,8 @@ from ipaddress import ip_network
 from tests.programs import objects
 from tests.support.weeks.story import Way
 
+from ferrolb.decisions.failover import FailoverTimes
+
 NODES_SEGMENT = "eth0"
 """Has the gossip, the API server and the BGP router."""
 SECOND_SEGMENT = "eth1"
@@ -32,16 +34,29 @@ POOLS = {
 
 @dataclass(frozen=True)
 class Settings:
-    failover_s: float
+    times: FailoverTimes
     is_production: bool = False
     """Whether all that docs/production.md advises is set."""
 
+    @property
+    def failover_s(self):
+        """The failover time of a node whose speaker runs."""
+        return self.times.short_s if self.is_production else self.times.long_s
+
+    @property
+    def is_default(self):
+        return not self.is_production and self.times.short_s < self.times.long_s
+
 
 SETTINGS = {
-    "metal": Settings(failover_s=0.3),
-    "virtual": Settings(failover_s=3.0),
-    "production": Settings(failover_s=3.0, is_production=True),
+    "defaults": Settings(FailoverTimes(4.5, 0.3)),
+    "production": Settings(FailoverTimes(4.5, 3.0), is_production=True),
+    "metal": Settings(FailoverTimes.fixed(0.3)),
+    "defaults-virtual": Settings(FailoverTimes(4.5, 3.0)),
+    "production-metal": Settings(FailoverTimes(4.5, 0.3), is_production=True),
+    "virtual": Settings(FailoverTimes.fixed(3.0)),
 }
+"""`metal` and `virtual` have a `--failover-time`; the others choose theirs."""
 
 _PRODUCTION = objects.joined(
     objects.flags("speaker", keeps_connections=True, cordon_is_maintenance=True),
@@ -83,7 +98,7 @@ def installation(story):
     yield objects.spec(objects.LAYER2, ipAddressPools=[Way.LAYER2.value])
     yield objects.spec(objects.ROUTES, ipAddressPools=[Way.BGP.value])
     yield {objects.PEER: objects.BGP[objects.PEER]}
-    yield objects.flags("gossip", failover_time_s=settings.failover_s)
+    yield objects.flags("gossip", failover_times=settings.times)
     for node in story.cordon_flag:
         yield objects.flags(node, cordon_is_maintenance=True)
     if settings.is_production:

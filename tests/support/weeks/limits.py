@@ -15,7 +15,7 @@ LIMITS = Limits()
 
 SHORT_FAULT_S = 5.0
 """MetalLB moves nothing for a shorter fault, so idle connections outlast it."""
-PASSING_ENDS_S = 10.0
+PASSING_ENDS_S = 5.0
 """After so long a silence, no packet is passed to a node any more."""
 NEWS_S = 2.0
 """After its link has returned, a node waits so long for another speaker."""
@@ -43,6 +43,8 @@ class Breach(NamedTuple):
 def reasons_to_move(world, workload):
     """Return the steps of today that may move an app's traffic."""
     app = workload.app
+    if _would_metallb_stay(world, app):
+        return []
     return [
         step
         for step in world.steps_today
@@ -50,6 +52,13 @@ def reasons_to_move(world, workload):
         and (step.kind not in APP_KINDS or step.target == app.name)
         and (step.kind is not Kind.ROUTER or app.way is Way.BGP)
     ]
+
+
+def _would_metallb_stay(world, app):
+    """Return whether the defaults meet only one short fault, in which MetalLB moves nothing."""
+    steps = [step for step in world.steps_today if step.kind not in (Kind.API, Kind.CONTROLLER)]
+    is_short = len(steps) == 1 and _is_short_fault(steps[0])
+    return is_short and world.settings.is_default and app.way is Way.LAYER2
 
 
 def _today(world, node, *troubles):
@@ -344,7 +353,7 @@ def rebooted_node_without_rules(breach, world):
 
 @LIMITS.stated(
     "connections.md",
-    "They stop sooner, after 10 to 14 s, if n2 is unreachable both by ping and on port 7946.",
+    "| as a rule | 5 s after its silence began |",
 )
 def long_silence_of_a_carrier(breach, world):
     if not _should_be_kept(breach, world):
@@ -353,13 +362,20 @@ def long_silence_of_a_carrier(breach, world):
     return sum(min(span.ended, clock.now()) - span.began for span in silences) >= PASSING_ENDS_S
 
 
-@LIMITS.stated("connections.md", "a short interruption of its network can break its own")
-def silence_of_a_cordoned_carrier(breach, world):
+@LIMITS.stated("connections.md", "| for an address that has only BGP | within a second,")
+def silence_of_a_routed_carrier(breach, world):
+    if not _should_be_kept(breach, world) or breach.workload.app.way is not Way.BGP:
+        return False
+    return not breach.connection.is_idle and bool(_today(world, breach.connection.node, *SILENT))
+
+
+@LIMITS.stated("connections.md", "| if it seems to be shutting down:")
+def silence_of_a_carrier_that_seems_to_shut_down(breach, world):
     if not _should_be_kept(breach, world):
         return False
     node = breach.connection.node
     return any(
-        silence.overlaps(cordon)
+        silence.overlaps(sign)
         for silence in _today(world, node, *SILENT)
-        for cordon in _today(world, node, Trouble.CORDONED)
+        for sign in _today(world, node, Trouble.CORDONED, Trouble.NO_SPEAKER)
     )

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from tests.support.weeks.outcome import Fault
 
 from ferrolb.decisions.announce import Advertise, election, sharers
-from ferrolb.decisions.failover import Ownership
+from ferrolb.decisions.failover import FailoverTimes, Ownership
 from ferrolb.platform import clock
 from ferrolb.protocols.arp_ndp import Announcer
 from ferrolb.speaker.members.metadata import GossipMetadata
@@ -28,7 +28,11 @@ def _force_argument(monkeypatch, cls, **forced):
 
 def _slow_failover(monkeypatch):
     _force_argument(monkeypatch, Ownership, failover_s=5.0)
-    _force_argument(monkeypatch, GossipMetadata, failover_s=5.0)
+    _force_argument(monkeypatch, GossipMetadata, times=FailoverTimes.fixed(5.0))
+
+
+def _hasty_failover(monkeypatch):
+    _force_argument(monkeypatch, GossipMetadata, times=FailoverTimes.fixed(0.3))
 
 
 def _no_restart_grace(monkeypatch):
@@ -85,11 +89,15 @@ def _withdrawal_without_the_port(monkeypatch):
 
 
 _ON_LAYER2 = "week metal n1 n2 n3; app a l2 Cluster 10.0.0.10 n1 n2 n3; day; "
+_BY_DEFAULT = _ON_LAYER2.replace("metal", "defaults")
 _WITH_BGP = "week virtual n1 n2; app b bgp Cluster 10.7.0.10 n1 n2; day; "
 
 PLANTED = {
     "a failover of 5 s instead of 0.3": Planted(
         _slow_failover, _ON_LAYER2 + "at 0 cut a for 8", Fault.CACHED_CLIENT
+    ),
+    "a default that moves an address sooner than MetalLB": Planted(
+        _hasty_failover, _BY_DEFAULT + "at 0 cut a for 4", Fault.NEEDLESS_MOVE
     ),
     "a restart that moves the address": Planted(
         _no_restart_grace, _ON_LAYER2 + "at 0 update a for 2", Fault.NEEDLESS_MOVE

@@ -1,16 +1,20 @@
-"""The cases `many`, `thousand`, `busy` and `starved`: many addresses move, or CPU is scarce."""
+"""The cases in which many addresses move, or CPU is scarce."""
 
 import time
 from contextlib import ExitStack
+from itertools import product
 from typing import Final
 
-from bench.labs import PHYSICAL, VIRTUAL
+from bench.labs import PHYSICAL, PRODUCTION, VIRTUAL
 from bench.pod_links import pod_links
 from bench.three_nodes import NODES, POD_S, SURVIVORS, ThreeNodes, three_nodes
 from bench.trial import Trial
 
 MANY: Final = (1, 200, 1_000)
 """How many addresses move in the case `many`."""
+
+DEATH: Final = (200, 1_000)
+"""The same for the case `death`."""
 
 _STAYING: Final = 65
 """The most addresses that a survivor has. With 70 on the third node, there are 200 Services."""
@@ -20,6 +24,32 @@ _STARVED_M: Final = 20
 
 _LINKS_S: Final = 15.0
 """Until the speakers rest after a node has got its Pods' links."""
+
+
+def measure_death(trial: Trial) -> None:
+    """Record failovers with the defaults, also under a quota, and with the production settings.
+
+    MetalLB's one lab stands for both.
+    """
+    with three_nodes(trial) as cluster:
+        _repeat_deaths(trial, cluster, "defaults", *["production"] * trial.is_metallb)
+        cluster.revive()
+        _record(trial, f"defaults_{_REQUESTED_M}m_s", cluster.death(_REQUESTED_M).last_s)
+    if not trial.is_metallb:
+        with three_nodes(trial, *PRODUCTION) as cluster:
+            _repeat_deaths(trial, cluster, "production")
+
+
+def _repeat_deaths(trial: Trial, cluster: ThreeNodes, *names: str) -> None:
+    """The first node is dead afterwards."""
+    for turn, (count, _) in enumerate(product(DEATH, range(trial.sizes.repeats))):
+        if turn:
+            cluster.revive()
+        moving = min(count, trial.sizes.services)
+        cluster.grow(moving, staying=min(moving, _STAYING))
+        last_s = cluster.death(None).last_s
+        for name in names:
+            _record(trial, f"{name}_{count}_s", last_s)
 
 
 def measure_many(trial: Trial) -> None:

@@ -66,6 +66,7 @@ CASES: Final = {
     "reservations": Case(reservations.measure, by_turns=False),
     "rest": Case(rest.measure, is_repeated=True),
     "virtual": Case(partial(rest.measure, flags=(VIRTUAL,))),
+    "death": Case(busy.measure_death),
     "many": Case(busy.measure_many),
     "thousand": Case(busy.measure_thousand, by_turns=False),
     "busy": Case(busy.measure),

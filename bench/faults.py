@@ -1,6 +1,6 @@
 """The case `failover`: the owner of an address stops, is killed, or dies with its node."""
 
-from bench.labs import NO_GRACE, lab_of, record_breaches
+from bench.labs import NO_GRACE, PHYSICAL, lab_of, record_breaches
 from bench.programs import BenchError
 from bench.trial import Trial
 from ferrolb.sandbox.lab import LabOptions, Stage, failover
@@ -8,7 +8,7 @@ from ferrolb.sandbox.lab.measuring.draining import drain
 
 
 def measure(trial: Trial) -> None:
-    options = LabOptions(name="faults", root=trial.folder, speaker_arguments=(NO_GRACE,))
+    options = LabOptions(name="faults", root=trial.folder, speaker_arguments=(NO_GRACE, PHYSICAL))
     with lab_of(options, is_metallb=trial.is_metallb) as lab:
         stage = Stage.of(lab)
         for fault, strike, series in (

@@ -18,7 +18,10 @@ NO_GRACE: Final = "--restart-grace=0"
 
 PHYSICAL: Final = "--failover-time=0.3s"
 VIRTUAL: Final = "--failover-time=3s"
-"""The defaults on physical and on virtual machines."""
+"""The times with kept connections, on physical and on virtual machines."""
+
+PRODUCTION: Final = ("--keep-connections", "--cordon-is-maintenance")
+"""The speakers' flags of docs/production.md."""
 
 _ADD_PROBER: Final = f"ip neighbour add {SEGMENT[1][250]} lladdr 02:fe:00:00:00:fa dev {INTERFACE}"
 """MetalLB answers NDP through the kernel, which cannot resolve the lab's probing address."""
@@ -34,10 +37,12 @@ _AWAIT_READY: Final = (
 def running_lab(options: LabOptions) -> Iterator[Lab]:
     """Run a lab until the block ends. If the block fails, keep the logs and say where they are.
 
+    Its speakers have the default failover time, unless a flag sets one.
+
     Raises:
         LabError: the lab does not start.
     """
-    with Lab.up(options) as lab:
+    with Lab.up(replace(options, has_fast_failover=False)) as lab:
         try:
             yield lab
         except Exception:

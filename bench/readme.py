@@ -13,7 +13,9 @@ from bench.trial import Product
 from bench.versions import Version, only_name
 
 _SECTION: Final = re.compile(r"(?<=<!-- figures -->\n).*?(?=<!-- end of figures -->)", re.DOTALL)
-_CASES: Final = ("many", "connections", "large")
+_CASES: Final = ("connections", "large")
+"""The cases whose version the table's head names."""
+
 _SETTINGS: Final = {"defaults": "default settings", "manual": "production settings"}
 
 
@@ -39,11 +41,9 @@ def _names(run: Run, planned: Sequence[Sample]) -> tuple[str, str]:
 
 
 def _rows(run: Run, planned: Sequence[Sample]) -> Iterator[list[str]]:
-    yield _row(
-        "Time to move 200 layer-2 addresses off a dead physical node",
-        *values_of(run, "many", "ipv4_200_s"),
-        unit="s",
-    )
+    for name, settings in zip(("defaults", "production"), _SETTINGS.values(), strict=True):
+        label = f"Time to move 200 layer-2 addresses off a dead physical node, {settings}"
+        yield _row(label + _mark(run, "death"), *values_of(run, "death", f"{name}_200_s"), unit="s")
     yield _row(
         "Layer-2 connections that break when the speakers restart",
         *values_of(run, "connections", "rollout_broken"),
@@ -60,6 +60,15 @@ def _rows(run: Run, planned: Sequence[Sample]) -> Iterator[list[str]]:
         f"Memory of one speaker in a cluster of {run.circumstances.sizes.large_nodes:,} Nodes",
         *values_of(run, "large", "rss_mb"),
         unit="MB",
+    )
+
+
+def _mark(run: Run, case: str) -> str:
+    """Name FerroLB's version if it is not that of the table's head."""
+    own = run.circumstances_of(case).ferrolb.name
+    is_measured = any(step.case == case for step in run.done)
+    return (
+        f" ({own})" if is_measured and own != run.circumstances_of(_CASES[0]).ferrolb.name else ""
     )
 
 

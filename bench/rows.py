@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from bench.busy import MANY
+from bench.busy import DEATH, MANY
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +59,7 @@ def _many_rows(family: str, name: str) -> Iterator[Row]:
 
 SECTIONS: Final = {
     "failover": Section(
-        "Failover",
+        "Failover, `--failover-time=0.3s`",
         "failover",
         [
             Row("crash_ms", "the node dies", "ms"),
@@ -79,13 +79,25 @@ SECTIONS: Final = {
             Row("unchecked_cpu_share", "the same with `--forwarding-check=off`", "%"),
         ],
     ),
+    "death": Section(
+        "A physical node with IPv4 addresses dies",
+        "many-addresses",
+        [
+            *(
+                Row(f"{settings}_{count}_s", f"{settings}: until all {count:,} have moved", "s")
+                for settings in ("defaults", "production")
+                for count in DEATH
+            ),
+            Row("defaults_100m_s", f"defaults: until all {DEATH[-1]:,} have moved, at 100m", "s"),
+        ],
+    ),
     "many": Section(
-        "A node with many addresses dies",
+        "A node with many addresses dies, `--failover-time=0.3s`",
         "many-addresses",
         [*_many_rows("ipv4", "IPv4"), *_many_rows("dual", "dual-stack")],
     ),
     "thousand": Section(
-        "A node with 1,000 IPv4 addresses dies, repeatedly",
+        "A node with 1,000 IPv4 addresses dies repeatedly, `--failover-time=0.3s`",
         "many-addresses",
         [Row("last_s", "until the last has moved", "s")],
     ),
@@ -312,7 +324,7 @@ SECTIONS: Final = {
                 "cpu_share",
                 "CPU of the busiest",
                 "%",
-                reason="The largest part goes to the pings that fast failover needs.",
+                reason="Most of it goes to the pings and probes that watch other nodes.",
             ),
             Row("packets_per_s", "packets a second of the busiest node"),
             Row("rss_mb", "memory", "MB"),
@@ -331,10 +343,11 @@ SECTIONS: Final = {
 }
 
 HEADLINES: Final = {
-    ("failover", "crash_ms"): "layer-2 failover after a node dies",
-    ("many", "ipv4_200_s"): "the same for 200 addresses",
-    ("many", "ipv4_1000_s"): "the same for 1,000 addresses",
-    ("many", "ipv4_1000_100m_s"): "the same for 1,000, with a CPU quota of 100m",
+    ("death", "defaults_200_s"): "200 layer-2 addresses leave a dead node",
+    ("death", "production_200_s"): "the same with the production settings",
+    ("death", "defaults_1000_s"): "1,000 addresses leave it",
+    ("death", "production_1000_s"): "the same with the production settings",
+    ("death", "defaults_100m_s"): "1,000 leave it with the defaults and a CPU quota of 100m",
     ("connections", "rollout_broken"): "connections broken by restarting the speakers, of 50",
     ("connections", "maintenance_broken"): "connections broken by a node's maintenance, of 50",
     ("controller", "address_p50_ms"): "a new Service gets its address, p50",

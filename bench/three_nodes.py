@@ -70,6 +70,8 @@ class ThreeNodes:
             )
             if _address(number) not in self._homes
         }
+        if not new:
+            return
         since = time.monotonic()
         asyncio.run(self._create(new))
         homes = {ip: node for number, node in new.items() for ip in self._addresses(number)}
@@ -191,16 +193,14 @@ class ThreeNodes:
 
 
 @contextmanager
-def three_nodes(
-    trial: Trial, failover_time: str, *, is_dual_stack: bool = False
-) -> Iterator[ThreeNodes]:
-    """Run the lab until the block ends. `failover_time` is the flag for FerroLB's speakers."""
+def three_nodes(trial: Trial, *flags: str, is_dual_stack: bool = False) -> Iterator[ThreeNodes]:
+    """Run the lab until the block ends. The flags are for FerroLB's speakers."""
     options = LabOptions(
         name="busy",
         root=trial.folder,
         kube_proxy=ProxyKind.NONE,
         service_networks=(*DEFAULT_SERVICE_NETWORKS, POOL_RANGE, _IPV6_RANGE),
-        speaker_arguments=(failover_time,),
+        speaker_arguments=flags,
     )
     with lab_of(options, is_metallb=trial.is_metallb) as lab:
         yield ThreeNodes(lab, is_dual_stack=is_dual_stack)

@@ -17,7 +17,6 @@ from bench.planned.columns import COLUMNS, Column
 from bench.planned.objects import configuration, services
 from bench.planned.router import start_router
 from bench.programs import ROOT
-from bench.trial import Product
 from ferrolb.model import JsonObject
 from ferrolb.sandbox.lab import Lab, ProxyMode
 from ferrolb.sandbox.lab.nodes.disks import DISKS, read_groups
@@ -69,7 +68,7 @@ def _customize(column: Column, *, manifest: Path, folder: Path) -> Path:
 
 def _speaker_patch(column: Column) -> JsonObject:
     variables = []
-    if column.product is Product.FERROLB:
+    if column.follows_manual:  # the time of virtual machines, which busy nodes resemble
         variables.append({"name": "FERROLB_FAILOVER_TIME", "value": "3s"})
     if column.cordon_is_maintenance:
         variables.append({"name": "FERROLB_CORDON_IS_MAINTENANCE", "value": "true"})

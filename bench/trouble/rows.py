@@ -319,8 +319,8 @@ def _parted_move(scene: Scene) -> None:
 
 @_row(
     "the node is silent for 2 s",
-    cause="By design, an address moves once its node has been unreachable for the [failover "
-    "time](failover.md#when-a-node-dies). MetalLB waits about 5 s.",
+    cause="The measured version has a [failover time](failover.md#when-a-node-dies) of 0.3 s. "
+    "With today's default of 4.5 s, this row breaks nothing, and a death takes about 5 s.",
 )
 def _silence(scene: Scene) -> None:
     _nothing(scene)

@@ -51,8 +51,11 @@ class NeedlessMoves:
         self._silences: dict[NodeName, _Silence] = {}
         self._new: asyncio.Queue[NodeName] = asyncio.Queue()
         self._moves: deque[tuple[float, NeedlessMoveFacts]] = deque(maxlen=_MAX_MOVES)
-        self.has_kept: Callable[[NodeName, float], bool] = lambda _node, _silent_s: False
-        """Says whether a node's connections have outlasted a silence of so many seconds."""
+        self._has_kept: Callable[[NodeName, float], bool] = lambda _node, _silent_s: False
+
+    def follow_connections(self, has_kept: Callable[[NodeName, float], bool]) -> None:
+        """Set what says whether a node's connections have outlasted so many seconds of silence."""
+        self._has_kept = has_kept
 
     def facts(self) -> tuple[NeedlessMoveFacts, ...]:
         """Return the latest needless moves of the last hour."""
@@ -95,7 +98,7 @@ class NeedlessMoves:
             silent_s=round(silent_s, 1),
             failover_s=silence.failover_s,
             addresses=tuple(sorted(silence.addresses)[:_MAX_ADDRESSES]),
-            has_kept_connections=self.has_kept(name, silent_s),
+            has_kept_connections=self._has_kept(name, silent_s),
         )
         self._moves.append((shared.now(), move))
         note = needless_failover(

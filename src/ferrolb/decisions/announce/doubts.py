@@ -6,9 +6,7 @@ one sends a *backup*: a route that the router uses only if it has no other.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import IntEnum, auto
-from math import inf
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -37,18 +35,14 @@ class Doubt(IntEnum):
     """It is dead or not ready, or has been in doubt for `ABSENT_S`."""
 
 
-@dataclass(slots=True)
-class _Entry:
-    doubt: Doubt
-    since: float
-
-
 class Doubts:
     """A doubt only grows, until the node's speaker reports a session. `now` is monotonic."""
 
     def __init__(self) -> None:
-        self._entries: dict[NodeName, _Entry] = {}
         self._heard: Set[NodeName] = frozenset()
+        self.by_node: dict[NodeName, Doubt] = {}
+        self.since: dict[NodeName, float] = {}
+        """When each doubt has become more than `UNHEARD`."""
         self.sessions: Sessions = {}
         """What each speaker has last reported."""
 
@@ -64,32 +58,26 @@ class Doubts:
         """Follow the `known` speakers. The `lost` ones have fallen silent without a goodbye."""
         last = {name: self.sessions[name] for name in (known - heard) & self.sessions.keys()}
         self.sessions = {**last, **sessions}
-        working = {name for name in heard if sessions.get(name) != frozenset()}
-        before, self._entries = self._entries, {}
-        for name in known - working:
-            first = Doubt.UNHEARD if name in self._heard else Doubt.MISSED
-            self._entries[name] = before.get(name) or _Entry(first, now)
+        doubted = known - {name for name in heard if sessions.get(name) != frozenset()}
+        before = self.by_node
+        self.by_node = {name: before.get(name, Doubt.UNHEARD) for name in doubted}
+        self.since = {name: at for name, at in self.since.items() if name in doubted}
+        for name in doubted:
             if name in heard or (name in self._heard and name not in lost):
                 self.increase(name, Doubt.ENDED, now=now)
+            elif name not in self._heard and name not in before:  # no report can be relied on
+                self.increase(name, Doubt.MISSED, now=now)
         self._heard = heard
 
     def increase(self, name: NodeName, doubt: Doubt, *, now: float) -> None:
-        """Add evidence against a node that is in doubt. Time counts only from such evidence."""
-        if (entry := self._entries.get(name)) and doubt > entry.doubt:
-            since = now if entry.doubt is Doubt.UNHEARD else entry.since
-            self._entries[name] = _Entry(doubt, since)
+        """Add evidence against a node, if it is in doubt."""
+        if doubt > self.by_node.get(name, Doubt.GONE):
+            self.by_node[name] = doubt
+            self.since.setdefault(name, now)
 
-    def since(self, name: NodeName) -> float:
-        """Return since when a node is in doubt."""
-        return self._entries[name].since
-
-    def review(self, *, now: float) -> tuple[dict[NodeName, Doubt], float]:
-        """Return each node's doubt, and when the next one runs out."""
-        next_at = inf
-        for entry in self._entries.values():
-            if Doubt.UNHEARD < entry.doubt < Doubt.GONE:
-                if now < entry.since + ABSENT_S:
-                    next_at = min(next_at, entry.since + ABSENT_S)
-                else:
-                    entry.doubt = Doubt.GONE
-        return {name: entry.doubt for name, entry in self._entries.items()}, next_at
+    def expire(self, *, now: float) -> list[float]:
+        """Give up the nodes that have been in doubt for long; return when the others are due."""
+        for name, at in self.since.items():
+            if now >= at + ABSENT_S:
+                self.by_node[name] = Doubt.GONE
+        return [at + ABSENT_S for at in self.since.values() if now < at + ABSENT_S]

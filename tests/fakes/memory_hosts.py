@@ -52,6 +52,8 @@ class Host:
         self.api = Access(network.server)
         self.calls = defaultdict(list)
         """When its program has asked the kernel or another host, by question."""
+        self.packets = Counter()
+        """The pings, connections, probes and datagrams that it has sent, by destination."""
         # What a test may change
         self.is_cut = False
         """No packet passes, although the interfaces have a carrier."""

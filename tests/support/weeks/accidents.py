@@ -9,6 +9,7 @@ from random import Random
 from typing import NamedTuple
 
 from tests.support.weeks.layout import POOLS, SETTINGS
+from tests.support.weeks.router import with_traits
 from tests.support.weeks.story import ALL, APP_KINDS, App, Kind, Policy, Step, Story, Way
 
 NODES = ("n1", "n2", "n3")
@@ -71,7 +72,7 @@ def story_at(seed):
     seconds = trouble.at + trouble.seconds + AFTERMATH_S if work.seconds is None else work.seconds
     apps = _apps(random, work, same)
     day = (*(Step(0, work.kind, one, seconds) for one in _targets(work.kind, same, apps)), trouble)
-    return Story(
+    story = Story(
         random.choice(list(SETTINGS)),
         NODES,
         apps,
@@ -79,6 +80,7 @@ def story_at(seed):
         control_plane=random.choice(((), (), (same,), (other,))),
         slow_boot=random.choice(((), NODES)),
     )
+    return with_traits(story, random)
 
 
 def _targets(kind, node, apps):

@@ -5,7 +5,7 @@ from hashlib import sha256
 from ipaddress import ip_network
 
 from tests.programs import objects
-from tests.support.weeks.story import Way
+from tests.support.weeks.story import Trait, Way
 
 from ferrolb.decisions.failover import FailoverTimes
 
@@ -99,6 +99,8 @@ def installation(story):
     yield objects.spec(objects.ROUTES, ipAddressPools=[Way.BGP.value])
     yield {objects.PEER: objects.BGP[objects.PEER]}
     yield objects.flags("gossip", failover_times=settings.times)
+    if Trait.PASSWORD in story.router:
+        yield objects.PASSWORD
     for node in story.cordon_flag:
         yield objects.flags(node, cordon_is_maintenance=True)
     if settings.is_production:

@@ -7,7 +7,7 @@ from tests.support.weeks.connections import Connection
 from tests.support.weeks.kubernetes import Workload
 from tests.support.weeks.machines import SILENT, Trouble
 from tests.support.weeks.outcome import Fault
-from tests.support.weeks.story import APP_KINDS, Kind, Way
+from tests.support.weeks.story import APP_KINDS, Kind, Trait, Way
 
 from ferrolb.platform import clock
 
@@ -270,6 +270,14 @@ def crash_with_bfd(breach, world):
     is_withdrawal = breach.fault is Fault.NEEDLESS_MOVE and breach.workload.app.way is Way.BGP
     crashed = {step.target for step in world.steps_today if step.kind is Kind.CRASH}
     return is_withdrawal and world.settings.is_production and breach.nodes <= crashed
+
+
+@LIMITS.stated("bgp.md", "takes an orderly BFD shutdown for a failure, and drops the routes")
+def admin_down_as_a_failure(breach, world):
+    if breach.fault is not Fault.NEEDLESS_MOVE or breach.workload.app.way is not Way.BGP:
+        return False
+    drops = world.settings.is_production and Trait.ADMIN_DOWN in world.story.router
+    return drops and all(world.machines[node].has(Trouble.NO_SPEAKER) for node in breach.nodes)
 
 
 # Connections

@@ -20,12 +20,15 @@ class World:
         self.machines = Machines(cluster, story)
         self.kubernetes = Kubernetes(cluster, self.machines, story.apps)
         self.workloads = list(self.kubernetes.workloads.values())
-        self.router = Router(cluster, self.machines, has_bfd=self.settings.is_production)
+        self.router = Router(cluster, self.machines, story, has_bfd=self.settings.is_production)
         self.segment = Segment(cluster, story)
         self.connections = Connections(self)
         self.day_began = clock.now()
         self.steps_today = []
         """Those that have begun."""
+        self.ongoing = []
+        self.stepped_at = clock.now()
+        """When a step has last begun or ended."""
         self.is_rested = True
         """Whether all faults have ended, and the cluster has had the time to recover."""
 
@@ -56,6 +59,11 @@ class World:
         if clients := self.clients_of(workload):
             return {clients.cached} - {None}
         return self.router.next_hops(workload.app.ip)
+
+    def offers(self, workload):
+        """Return the `entrances` that the speakers offer, whatever the router's own policy."""
+        is_routed = workload.app.way is Way.BGP
+        return self.router.offers(workload.app.ip) if is_routed else self.entrances(workload)
 
     def is_in_maintenance(self, node):
         """A cordon counts only if all running speakers have the flag for it."""

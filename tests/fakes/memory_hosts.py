@@ -45,7 +45,7 @@ def _advertisement(asked, mac):
 
 
 class Host:
-    def __init__(self, network, name):
+    def __init__(self, network, name):  # noqa: PLR0915 - one for each setting
         self.network = network
         self.name = name
         self.number = int(name[1:])

@@ -323,3 +323,19 @@ async def test_a_claimant_is_looked_up_among_the_nodes_ten_times_a_second(monkey
             cluster.network.carry("eth0", claim)
             await asyncio.sleep(0.01)
     assert 9 <= len(lookups) <= 10
+
+
+@in_virtual_time
+async def test_a_node_that_has_long_been_silent_is_pinged_twice_a_second(noted_echoes):
+    async with running(SPEAKERS) as cluster:
+        cluster.change(pods())
+        cluster.power_off("n1")
+        await asyncio.sleep(20)
+        cluster["n2"].calls.clear()
+        await asyncio.sleep(5)
+        assert period_s(cluster["n2"].calls["echo 10.0.9.1"]) == 0.5
+        cluster.change({"Node n1": None})
+        await asyncio.sleep(REPORT_S)
+        cluster["n2"].calls.clear()
+        await asyncio.sleep(5)
+        assert not cluster["n2"].calls["echo 10.0.9.1"]

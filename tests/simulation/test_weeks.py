@@ -10,12 +10,22 @@ from unittest.mock import patch
 
 import pytest
 import structlog
-from tests.support.weeks import faults_of, parse_story, record, show, shrink, stored, story_at
+from tests.support.repetitions import amount
+from tests.support.weeks import (
+    faults_of,
+    parse_story,
+    record,
+    show,
+    shrink,
+    stored,
+    story_at,
+    triples,
+)
 from tests.support.weeks.layout import SETTINGS
 from tests.support.weeks.limits import LIMITS
 from tests.support.weeks.outcome import Fault, Harm
 from tests.support.weeks.planted import PLANTED
-from tests.support.weeks.story import ALL, Kind, Policy, Way
+from tests.support.weeks.story import ALL, Kind, Policy, Trait, Way
 from tests.support.weeks.week import play
 
 from ferrolb.decisions.election import Rules
@@ -46,6 +56,11 @@ def test_stored_week_passes(week):
     assert outcome.faults == {}
 
 
+@pytest.mark.parametrize("seed", range(amount(3, long=100)))
+def test_three_events_together_pass(seed):
+    assert faults_of(triples.story_at(seed)) == {}
+
+
 def test_total_harm_does_not_rise():
     recorded = sum((week.harm for week in WEEKS), Harm()).amounts()
     found = sum((played(week.story)[0].harm for week in WEEKS), Harm()).amounts()
@@ -66,6 +81,8 @@ def test_stored_weeks_have_every_kind_of_step_app_and_settings():
     assert {(app.way, app.policy) for app in apps} == {(w, p) for w in Way for p in Policy}
     assert any(story.unreachable for story in stories)
     assert any(story.cordon_flag for story in stories)
+    assert any(story.favourite for story in stories)
+    assert {trait for story in stories for trait in story.router} == set(Trait)
 
 
 @pytest.mark.manual
@@ -92,7 +109,7 @@ def test_shrinking_leaves_the_step_that_causes_the_fault(monkeypatch):
 
 
 def test_story_survives_its_text_form():
-    for story in map(story_at, range(200)):
+    for story in (*map(story_at, range(200)), *map(triples.story_at, range(200))):
         assert parse_story(str(story)) == story
 
 

@@ -26,10 +26,13 @@ class Connectivity:
 
     def __init__(self, interfaces: Interfaces, failover: Failover) -> None:
         self._interfaces = interfaces
-        self._witnesses = witnesses = failover.machine.witnesses
-        failover.report_replies(
-            lambda name, ip: witnesses.on_answer(Witness(ip, name), now=clock.now())
-        )
+        self._machine = failover.machine
+        self._witnesses = failover.machine.witnesses
+
+    def hosts_on(self, indexes: Iterable[int]) -> list[Witness]:
+        """Return the witnesses on these interfaces."""
+        known = self._interfaces.by_index
+        return self._machine.witnesses_on({known[each].name for each in indexes if each in known})
 
     async def is_connected(
         self,

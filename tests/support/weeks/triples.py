@@ -29,12 +29,12 @@ def story_at(seed):
     ip = POOLS[way, random.choice((4, 4, 6))][random.randrange(10, 120)]
     app = App("a", way, policy, ip, tuple(sorted((resting, serving))), is_daemon_set=True)
 
-    strike = random.choice(list(STRIKES))
+    strike = random.choice((*STRIKES, Kind.UPDATE))
     lasts_s = STRIKE_AT + STRIKES[strike] + AFTERMATH_S
     state = Step(0, Kind.MAINTENANCE, resting, lasts_s)
     if way is Way.LAYER2 and random.random() < 0.5:
         state = Step(0, Kind.SELECTOR, app.name, lasts_s)
-    third = random.choice(list(THIRDS))
+    third = random.choice((*THIRDS, Kind.RECREATE))
     target = app.name if third in APP_KINDS else ALL if third is Kind.ROUTER else resting
     steps = (
         state,

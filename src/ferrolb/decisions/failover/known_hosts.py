@@ -2,7 +2,7 @@
 
 A host that does is a *witness*: it shows that this node is connected. A node needs one before a
 takeover, after a carrier has returned, and in the forwarding check. The known hosts are the
-gateway, the latest client and other nodes.
+gateway, the latest client, BGP routers and other nodes. `witnesses` weighs their answers.
 
 An interface without an IPv4 address can only send ARP probes from 0.0.0.0. A host that is starting
 takes a probe for its own address as a conflict, and gives the address up (RFC 5227 section 2.1.1).
@@ -15,9 +15,10 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.failover.dependencies import ProbeTarget
+from ferrolb.decisions.failover.witnesses import Witness, Witnesses
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Set
+    from collections.abc import Callable, Collection, Iterable, Mapping, Set
 
     from ferrolb.decisions.failover.dependencies import EchoTarget
     from ferrolb.decisions.failover.prober import Prober
@@ -52,6 +53,7 @@ class KnownHosts:
         self._prober = prober
         self._neighbours = neighbours
         self._clients: dict[str, _Client] = {}  # the last that has asked through each interface
+        self.witnesses: Final = Witnesses()
         self.gateways: Mapping[str, IPAddress] = {}
         """The gateways, by interface name."""
 
@@ -77,14 +79,32 @@ class KnownHosts:
             hosts.append(client.ip)
         return [ip for ip in dict.fromkeys(hosts) if ip is not None]
 
-    def ask_any(self, interfaces: Iterable[NodeInterface], *, since: float) -> Inquiry:
-        """Return whether a gateway or a client has answered since that time."""
-        probes = [
-            ProbeTarget(interface.name, host, since)
+    def witnesses_on(self, interfaces: Iterable[NodeInterface]) -> list[Witness]:
+        """Return the gateway, the latest client and a BGP router of each interface."""
+        found = (
+            Witness(host, interface.name)
             for interface in interfaces
-            for host in self.on_segment(interface, nodes=0)
+            for host in (
+                *self.on_segment(interface, nodes=0),
+                *self.witnesses.routers_on(interface)[:1],
+            )
+        )
+        return [*dict.fromkeys(found)]
+
+    def towards_routers(self, interfaces: Collection[NodeInterface]) -> list[Witness]:
+        """Return the BGP routers on these interfaces or, if there are none, the gateways."""
+        on = self.witnesses.routers_on
+        return [Witness(ip, each.name) for each in interfaces for ip in on(each)] or [
+            Witness(ip, each.name)
+            for each in interfaces
+            if (ip := self.gateways.get(each.name)) and each.has_sender_for(ip)
         ]
-        return self._inquiry(probes)
+
+    def ask_any(self, interfaces: Iterable[NodeInterface], *, since: float) -> Inquiry:
+        """Return whether one of `witnesses_on` has answered since that time."""
+        asked = self.witnesses_on(interfaces)
+        inquiry = self._inquiry([ProbeTarget(name, host, since) for host, name in asked])
+        return inquiry._replace(is_answered=self.witnesses.has_reply(asked, since=since))
 
     def ask_gateway(self, interface: NodeInterface, *, since: float) -> Inquiry:
         """Return whether the gateway has answered: a nearer host may do so while an uplink blocks.

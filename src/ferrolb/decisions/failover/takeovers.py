@@ -1,8 +1,8 @@
 """The checks before this node takes addresses from a node that has not agreed to hand them over.
 
-First, any other host must answer a new probe. Without such a *witness*, this node may be the one
-that is cut off from the network. Gateway, latest client and other nodes are asked together. A
-client's request alone is no proof, since this node may receive and not send.
+First, one of the `witnesses` must reply, or this node may be the one that is cut off from the
+network. Gateway, latest client, router and other nodes are asked together. A client's request or a
+BGP message alone is no proof, since this node may receive and not send.
 
 Then the owning node gets unicast ARP or NDP probes on each segment. A reply from its speaker is a
 *veto*: it prevents the takeover.

@@ -38,6 +38,9 @@ class RouterContact(NamedTuple):
     """BFD has worked in both directions at this time or later."""
 
 
+_NO_CONTACT: Final = RouterContact()
+
+
 class Witnesses:
     """Knows when other hosts were last asked, and have last answered. `now` is monotonic."""
 
@@ -70,19 +73,24 @@ class Witnesses:
         """Note an answer."""
         _note(self._answered_at, witness, now)
 
-    def is_connected(
-        self, asked: Collection[Witness], *, since: float, must_send: bool = False
-    ) -> bool:
+    def has_reply(self, asked: Collection[Witness], *, since: float) -> bool:
+        """Return whether one of these witnesses has shown that this node can send and receive."""
+        routers = self.routers()
+        return any(
+            max(self._answered_at.get(each, -inf), routers.get(each.host, _NO_CONTACT).bfd_at)
+            >= since
+            for each in asked
+        )
+
+    def is_connected(self, asked: Collection[Witness], *, since: float) -> bool:
         """Return whether one of these witnesses has been heard since that time, and still is.
 
-        With `must_send`, a BGP message is not enough: it does not show that this node can send.
+        It is if it has answered its latest request, or has sent a BGP message instead.
         """
         routers = self.routers()
         for witness in asked:
-            router = routers.get(witness.host, RouterContact())
-            heard_at = max(
-                self._answered_at.get(witness, -inf), -inf if must_send else router.message_at
-            )
+            router = routers.get(witness.host, _NO_CONTACT)
+            heard_at = max(self._answered_at.get(witness, -inf), router.message_at)
             if heard_at >= max(since, self.asked_at(witness)) or router.bfd_at >= since:
                 return True
         return False

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.connections import ForwardingInterface, Peers
     from ferrolb.model import NodeName
-    from ferrolb.speaker.connections.witnesses import Witnesses
+    from ferrolb.speaker.connectivity import Connectivity
     from ferrolb.speaker.members.component import OtherSpeakers
     from ferrolb.speaker.shared import Shared
 
@@ -33,7 +33,7 @@ class Liveness:
         speakers: OtherSpeakers,
         peers: Peers,
         *,
-        witnesses: Witnesses,
+        connectivity: Connectivity,
         interfaces: Callable[[], tuple[ForwardingInterface, ...]],
         changed: Callable[[], None],
     ) -> None:
@@ -42,7 +42,7 @@ class Liveness:
         self._members = speakers.members
         self._nodes = speakers.failover.machine.nodes
         self._peers = peers
-        self._witnesses = witnesses
+        self._connectivity = connectivity
         self._interfaces = interfaces
         self._changed = changed
         self._has_doubts = asyncio.Event()
@@ -67,18 +67,25 @@ class Liveness:
         nodes = (*doubtful, *peers.witnesses)
         probe_s = peers.probe_s(now=self._shared.now())
         alive: set[NodeName] = set()
+        offered = (each for offer in peers.offers.values() for each in offer.interfaces)
+        of_nodes = {ip for each in offered for ip in each.ips}
+        known = self._connectivity.hosts_on(each.index for each in shared)
+        hosts = [each for each in known if each.host not in of_nodes]
+        is_heard = False
         async with asyncio.TaskGroup() as group:
             for name in nodes:
                 group.create_task(self._ask(name, shared, alive, probe_s), name="probe a node")
             await asyncio.sleep(probe_s / 2)
-            if not alive:  # only now: these requests share the ARP rate limit with a takeover
-                self._witnesses.ask(shared, nodes=peers.offers.values(), now=self._shared.now())
-            await asyncio.sleep(probe_s / 2)
-        hosts = self._witnesses.answers
+            if alive:
+                await asyncio.sleep(probe_s / 2)
+            else:  # only now: these requests share the ARP rate limit with a takeover
+                is_heard = await self._connectivity.is_connected(
+                    hosts, since=self._shared.now(), limit_s=probe_s / 2
+                )
         has_link = reaches_any(self._interfaces(), peers.offers)
         knows_others = len(nodes) + len(hosts) > 1
         was_cut_off = self._is_cut_off
-        self._is_cut_off = not (alive or any(hosts)) and (knows_others or not has_link)
+        self._is_cut_off = not (alive or is_heard) and (knows_others or not has_link)
         if self._is_cut_off and has_link and not was_cut_off:
             return  # one lost request must not make the clients wait for another hold
         had_silent = bool(peers.silent)

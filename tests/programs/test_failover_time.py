@@ -23,6 +23,7 @@ from tests.programs.objects import (
     spec,
 )
 from tests.programs.places import announcers, led_to
+from tests.support.frames import question_of_client
 
 from ferrolb.decisions.election import read_report
 from ferrolb.decisions.failover import FailoverTimes
@@ -70,6 +71,8 @@ async def test_a_pause_moves_nothing_and_a_death_takes_the_long_time():
     async with three() as cluster:
         cluster.unplug("n1")
         later(4.2, cluster.plug, "n1")
+        for request in range(20):  # as from `arping -b`
+            later(request / 4, cluster.network.carry, "eth0", question_of_client(ip_address(IP)))
         assert await moves_after_s(cluster, 15) is None
         await assert_failover_takes(cluster, LONG_S)
 

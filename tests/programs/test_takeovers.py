@@ -5,6 +5,7 @@ import tomllib
 from pathlib import Path
 
 import pytest
+from tests.fakes.memory_hosts import ARP, REQUEST, read_arp
 from tests.fakes.memory_sockets import GroupMemberships
 from tests.programs.cluster import REPORT_S, in_virtual_time, running
 from tests.programs.objects import (
@@ -69,6 +70,24 @@ async def test_the_frames_do_not_wait_for_the_passes(failover_s, also, monkeypat
         counts = sight.matching("count n* ferrolb_layer2_failover_seconds_count()=")
         assert sum(int(line.split("=")[1]) for line in counts) == len(lost)
         assert len(sight.matching("status layer2 * n2", "status layer2 * n3")) == SERVICES + 1
+
+
+@in_virtual_time
+async def test_no_address_is_announced_twice_before_all_are_announced_once(monkeypatch):
+    monkeypatch.setattr("ferrolb.decisions.failover.batches.PIECE", 1)
+    async with running(SPEAKERS, MANY, NO_PROBES, for_s=8) as cluster:
+        slow_down_passes(monkeypatch)
+        cluster.unplug("n1")
+        sent = len(cluster.network.frames)
+        await asyncio.sleep(5)
+        frames = (frame for _, name, frame in cluster.network.frames[sent:] if name == "n2")
+        requests = [read_arp(frame) for frame in frames if frame[12:14] == ARP]
+        ips = [
+            source for kind, _, source, target in requests if (kind, source) == (REQUEST, target)
+        ]
+        firsts = [*dict.fromkeys(ips)]
+        assert len(ips) > len(firsts) > 10
+        assert ips[: len(firsts)] == firsts
 
 
 def dual_stack_on_n1(count):

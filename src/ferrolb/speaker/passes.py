@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 type _Key = tuple[str, str]
 
 MAX_HOLD_S: Final = 5.0
-"""The longest time for which a takeover holds other passes back. It usually takes 0.2 s."""
+"""How long a takeover that makes no progress holds other passes back. It usually takes 0.2 s."""
 
 
 class _Rank(IntEnum):

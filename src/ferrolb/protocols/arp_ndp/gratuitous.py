@@ -65,6 +65,7 @@ class GratuitousSchedule:
         self._later: DueQueue[Target] = DueQueue()
         self._rounds_left: dict[Target, int] = {}
         self._refreshes: DueQueue[bytes] = DueQueue()
+        self._repeats_from = float("-inf")
         self._phase = 0.0
         self._tick_end = float("-inf")
         self._room = ROUNDS_PER_TICK
@@ -95,6 +96,10 @@ class GratuitousSchedule:
         """Delay an address's next announcement by a whole interval, unless it is the first."""
         if target in self._later:
             self._later.set(target, now + ROUND_INTERVAL_S)
+
+    def hold_repeats(self, *, now: float) -> None:
+        """Send only first announcements for one interval, because more of them are coming."""
+        self._repeats_from = now + ROUND_INTERVAL_S
 
     def stop(self, target: Target) -> None:
         """Cancel the announcements of an address through one interface."""
@@ -137,13 +142,18 @@ class GratuitousSchedule:
 
     def next_deadline(self) -> float | None:
         """Return when the next gratuitous announcement may be sent; None if none is scheduled."""
-        next_round = earliest(self._first.next_due(), self._later.next_due())
+        next_repeat = self._later.next_due()
+        if next_repeat is not None:
+            next_repeat = max(next_repeat, self._repeats_from)
+        next_round = earliest(self._first.next_due(), next_repeat)
         if next_round is not None and not self._room:
             next_round = max(next_round, self._tick_end)
         return earliest(next_round, self._refreshes.next_due())
 
     def _take(self, now: float) -> Target | None:
-        target = self._pop(self._first, now) or self._pop(self._later, now)
+        target = self._pop(self._first, now)
+        if target is None and now >= self._repeats_from:
+            target = self._pop(self._later, now)
         if target is None:
             return None
         self._rounds_left[target] -= 1

@@ -242,7 +242,7 @@ class Replica:
         Return whether it was stored. It is not sent to other speakers.
         """
         known = self.records.get(record.ip)
-        if known is not None and self.precedence(known) <= self.precedence(record):
+        if known is not None and not self._supersedes(record, known):
             return False
         if not self._store(record.ip, (record,), now):
             return False
@@ -338,6 +338,11 @@ class Replica:
         """Return the key by which the lower of two records supersedes the other."""
         withheld = [ip.packed for ip in record.withheld]
         return -record.term, self._rank(record), withheld, not record.is_pinned
+
+    def _supersedes(self, record: Record, known: Record) -> bool:
+        if record.term != known.term:  # as in a takeover, which need not wait for two hashes
+            return record.term > known.term
+        return self.precedence(record) < self.precedence(known)
 
     def _pick(self, names: Sequence[NodeName]) -> NodeName:
         return names[int(self._chance() * len(names))]

@@ -48,6 +48,7 @@ class AnnouncerHandle:
         for key, decision in decisions.items():
             holdings = dict.fromkeys(decision.addresses, decision.interfaces)
             self.announcer.announce(key, holdings, now=now)
+        self.announcer.hold_repeats(now=now)
         self.changed()
 
     def withdraw(self, key: ServiceKey) -> None:

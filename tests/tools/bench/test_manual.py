@@ -51,7 +51,7 @@ def death(line):
 @pytest.mark.parametrize(
     ("samples", "change", "showing"),
     [
-        ("results.jsonl", figure("ipv4_200_s"), {README, BENCHMARKS}),
+        ("results.jsonl", figure("rollout_broken"), {README, BENCHMARKS}),
         ("results.jsonl", figure("dual_200_s"), {MEASUREMENTS}),
         ("planned/results.jsonl", reboots, {README, BENCHMARKS}),
         ("trouble/results.jsonl", death, {BENCHMARKS, CHART}),

@@ -64,4 +64,4 @@ def test_a_table_without_metallb_has_no_comparison():
 
 def test_a_row_without_samples_says_so_and_has_no_verdict():
     page = page_of("start_s", [1], [1])
-    assert list(cells(page, "layer-2 failover").values()) == ["not measured", "", "", ""]
+    assert list(cells(page, "200 layer-2 addresses").values()) == ["not measured", "", "", ""]

@@ -32,7 +32,7 @@ def test_each_figure_has_its_unit_or_total_and_its_runs():
     _, *rows = table()
     cells = [cell for row in rows for cell in row[1:3]]
     figure = r"[\d.,]+( to [\d.,]+)? (s|MB|requests|of 50) \((1 run|\d+ runs)\)"
-    assert len(cells) == 14
+    assert len(cells) == 16
     assert [cell for cell in cells if not re.fullmatch(figure, cell)] == []
 
 
@@ -58,5 +58,5 @@ def test_a_row_without_a_run_is_no_tie():
 
 
 def test_the_head_names_the_measured_commit():
-    [commit] = {done.commit for step, done in PUBLISHED.run.done.items() if step.case == "many"}
+    [commit] = {done.commit for step, done in PUBLISHED.run.done.items() if step.case == "large"}
     assert table()[0][1] == f"FerroLB at commit {commit}"

@@ -64,7 +64,7 @@ def bench(tmp_path, manual, monkeypatch):
 def test_each_row_is_on_one_of_the_two_pages(bench):
     assert bench.run().exit_code == 0
     first, trouble = bench.page.read_text().split("## Ordinary trouble")
-    assert first.count("\n| ") == 1 + len(HEADLINES) == 23
+    assert first.count("\n| ") == 1 + len(HEADLINES) == 24
     assert "a node dies](measurements.md#failover) | 1 ms | 4 ms | 0.25 | FerroLB |" in first
     assert "| `death` |" in trouble
     second = bench.measurements.read_text()

@@ -35,7 +35,6 @@ def failover_lines(nodes: Iterable[NodeFacts]) -> list[Cause]:
     The nodes are named only if they differ.
     """
     by_text: dict[str, list[str]] = {}
-    advice = []
     for facts in nodes:
         gossip = facts.gossip
         if gossip is None or not gossip.failover_time_source:
@@ -46,26 +45,18 @@ def failover_lines(nodes: Iterable[NodeFacts]) -> list[Cause]:
         else:
             text = f"{report.failover_s:g} s, from {gossip.failover_time_source}"
             if report.short_failover_s:
-                advice.append(_how_to_shorten(facts, report.short_failover_s))
+                text += f"; for {report.short_failover_s:g} s, {_how_to_shorten(facts)}"
         by_text.setdefault(text, []).append(facts.node)
     commonest = sorted(by_text.items(), key=lambda item: -len(item[1]))[:_MAX_LINES]
-    lines = [
+    return [
         Cause("failover time", text if len(by_text) == 1 else f"on {name_some(names)}: {text}")
         for text, names in commonest
     ]
-    return [*lines, *advice[:1]]
 
 
-def _how_to_shorten(facts: NodeFacts, short_s: float) -> Cause:
-    step = (
-        "turn on --keep-connections"
-        if facts.connections is None
-        else "get --keep-connections to work"
-    )
-    return Cause(
-        f"for {short_s:g} s",
-        f"{step} on all nodes, or set --failover-time and let pauses break connections",
-    )
+def _how_to_shorten(facts: NodeFacts) -> str:
+    step = "turn on" if facts.connections is None else "make all nodes able to use"
+    return f"{step} --keep-connections, or set --failover-time"
 
 
 def needless_moves(decisions: Decisions) -> list[NeedlessMoveFacts]:

@@ -38,7 +38,7 @@ def story_at(seed):
     target = app.name if third in APP_KINDS else ALL if third is Kind.ROUTER else resting
     steps = (
         state,
-        Step(STRIKE_AT, strike, serving, STRIKES[strike]),
+        Step(STRIKE_AT, strike, serving if way is Way.BGP else app.name, STRIKES[strike]),
         Step(STRIKE_AT + random.choice(OFFSETS_S), third, target, THIRDS[third]),
     )
     day = tuple(sorted(steps, key=lambda step: step.at))

@@ -123,6 +123,7 @@ class Batches:
         self._remove(batch, [announcement.key, *taken])
         if batch.members:
             self._ctx.taking_over.add(batch.representative)
+            self._ctx.replica.postpone_digest(now=self._ctx.now)
         return taken
 
     def discard(self, key: ServiceKey) -> None:

@@ -173,6 +173,10 @@ class Replica:
         for name in members[:FIRST_PEERS]:
             self._send_digest(name, now=now)
 
+    def postpone_digest(self, *, now: float) -> None:
+        """Put off the next comparison, which would send all records again while many change."""
+        self._digest_at = max(self._digest_at, now + DIGEST_S)
+
     def use(self, key: Key) -> None:
         """Keep the replicated data about an address or node from expiring, as it is in use."""
         self._used.add(key)

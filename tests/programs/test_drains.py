@@ -40,10 +40,10 @@ async def started(*objects, nodes=NODES[:2], **options):
 
 @pytest.mark.parametrize(
     ("is_cordoned", "is_silent", "after_s", "next_hop"),
-    [(True, False, 30, 1), (False, True, 8, 1), (False, True, 12, 2), (True, True, 1.5, 2)],
+    [(True, False, 30, 1), (False, True, 1.1, 2), (True, True, 1.1, 2)],
 )
 @in_virtual_time
-async def test_kept_connections_pass_by_a_silent_node_sooner_if_it_is_cordoned(
+async def test_kept_connections_pass_by_a_node_without_a_speaker_once_it_is_silent(
     is_cordoned, is_silent, after_s, next_hop
 ):
     objects = (bgp_ad(), peer_object(), service_at("web", IP), slice_of("web", *NODES))

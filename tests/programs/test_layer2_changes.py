@@ -3,7 +3,15 @@
 from functools import partial
 
 from tests.fakes.memory_hosts import GATEWAY
-from tests.programs.cluster import HOLD_S, ONE_SPEAKER, SPEAKERS, WARNING_S, in_virtual_time
+from tests.programs.cluster import (
+    AT_ONCE_S,
+    FAST_FAILOVER_S,
+    HOLD_S,
+    ONE_SPEAKER,
+    SPEAKERS,
+    WARNING_S,
+    in_virtual_time,
+)
 from tests.programs.convergence import FORMER_INTERFACES, Change, check, each_of
 from tests.programs.objects import (
     CORDON,
@@ -116,7 +124,10 @@ CHANGES = {
     "an interface": Alone(ETH1, f"answer {IP} by n1 eth1"),
     "a named interface": Alone(ETH1, "no event * announceFailed", ON_ETH1 | NO_GOSSIP),
     "a named interface's carrier": moved(
-        link("n1", "eth1", has_carrier=False), given=ETH1 | ON_ETH1, remembered=FORMER_INTERFACES
+        link("n1", "eth1", has_carrier=False),
+        given=ETH1 | ON_ETH1,
+        remembered=FORMER_INTERFACES,
+        takes_s=FAST_FAILOVER_S + AT_ONCE_S,
     ),
     "naming a missing interface": moved(
         ON_ETH1, given=link("n2", "eth1"), remembered=FORMER_INTERFACES

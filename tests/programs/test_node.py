@@ -7,6 +7,7 @@ import pytest
 from tests.fakes.memory_hosts import REQUEST
 from tests.programs.cluster import (
     AT_ONCE_S,
+    FAST_FAILOVER_S,
     ONE_SPEAKER,
     REPORT_S,
     SPEAKERS,
@@ -79,7 +80,7 @@ async def test_an_address_leaves_when_the_interface_in_its_subnet_fails():
     links += [link(f"n{n}", "eth1", f"10.0.0.20{n}/24") for n in (1, 2)]
     async with running(SPEAKERS, *links) as cluster:
         cluster.change(link("n1", "eth1", has_carrier=False))
-        assert set((await cluster.after(AT_ONCE_S)).owners) == {"n2"}
+        assert set((await cluster.after(FAST_FAILOVER_S + AT_ONCE_S)).owners) == {"n2"}
 
 
 @in_virtual_time
@@ -225,11 +226,11 @@ async def test_each_feature_says_that_it_lacks_the_capability():
 
 
 @in_virtual_time
-async def test_rules_that_keep_connections_are_renewed_each_minute():
+async def test_rules_that_keep_connections_are_renewed_every_ten_seconds():
     async with running(ONE_SPEAKER, KEEPING) as cluster:
         cluster["n1"].calls.clear()
         await asyncio.sleep(60 + REPORT_S)
-        assert len(cluster["n1"].calls["write connections"]) == 1
+        assert len(cluster["n1"].calls["write connections"]) == 6
 
 
 @pytest.mark.parametrize("end", ["closed", "limit", "death"])

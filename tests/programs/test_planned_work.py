@@ -276,9 +276,11 @@ async def test_a_tcp_and_udp_pair_waits_for_its_terminating_pod(order):
 
 
 @in_virtual_time
-async def test_two_udp_services_do_not_wait_for_their_terminating_pod():
+async def test_two_udp_services_wait_for_their_terminating_pod():
     async with started() as site:
         for port, name in enumerate(("a", "b"), 53):
             await site.add("Local", "n1", "n2", name=name, protocol="UDP", port=port)
         await site.pods("n2", terminating=["n1"], name="a")
-        assert await site.pods("n2", terminating=["n1"], name="b") == "n2"
+        assert await site.pods("n2", terminating=["n1"], name="b") == "n1"
+        await site.pods("n2", name="a")
+        assert await site.pods("n2", name="b") == "n2"

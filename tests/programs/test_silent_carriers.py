@@ -8,6 +8,7 @@ from tests.fakes.memory_hosts import GATEWAY, REQUEST
 from tests.programs.cluster import REPORT_S, Cluster, in_virtual_time, running
 from tests.programs.objects import (
     BGP,
+    CORDON,
     IP,
     KEEPING,
     LAYER2,
@@ -114,6 +115,15 @@ async def test_a_node_whose_speaker_has_ended_gets_packets_only_while_it_answers
         cluster.unplug("n1")
         await asyncio.sleep(1.1)
         assert next_hop(cluster, "n3") != "n1"
+
+
+@pytest.mark.parametrize("is_cordoned", [False, True])
+@in_virtual_time
+async def test_a_cordoned_node_that_the_gossip_misses_is_not_awaited(is_cordoned):
+    async with running(NODES, THREE, KEEPING, CORDON if is_cordoned else {}, for_s=8) as cluster:
+        cluster.unplug("n1")
+        await asyncio.sleep(4.5)
+        assert (next_hop(cluster, "n3") == "n1") != is_cordoned
 
 
 @in_virtual_time

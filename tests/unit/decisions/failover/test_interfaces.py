@@ -2,7 +2,7 @@
 
 import pytest
 from tests.support.frames import CLIENT_IP
-from tests.support.ownership_world import Network, started, time_to_move
+from tests.support.ownership_world import TICK_S, Network, started, time_to_move
 
 
 @pytest.mark.rule("L2")
@@ -11,10 +11,10 @@ from tests.support.ownership_world import Network, started, time_to_move
     [{}, {"annotation": "failback=never"}, {"annotation": "spread"}, {"protocol": 0}],
     ids=str,
 )
-def test_an_address_leaves_a_failed_interface_at_once(setup):
+def test_an_address_leaves_a_failed_interface_after_the_failover_time(setup):
     world, ip, (owner, other) = started(nodes=2, has_second_card=True, **setup)
     world.strike(owner, "no_carrier")
-    assert time_to_move(world, ip, within_s=0.2) < 0.1
+    assert 0.3 <= time_to_move(world, ip, within_s=0.6) < 0.3 + TICK_S + 0.1
     assert world.announcers(ip) == [other.name]
 
 

@@ -78,7 +78,7 @@ class World:
         self._stack.callback(proxy.stop)
         proxy.may_lead = may_lead
         config = yaml.safe_load(self.api.kubeconfig.read_text())
-        config["clusters"][0]["cluster"] = {"server": proxy.listen_tcp(name)}
+        config["clusters"][0]["cluster"] = proxy.cluster_at(proxy.listen_tcp(name))
         if token:
             config["users"][0]["user"] = {"token": token}
         (self._folder / name).write_text(yaml.safe_dump(config))

@@ -12,7 +12,7 @@ from tests.roles.recording import RequestRecorder, Upstream, _decrypted
 
 
 class DelayingProxy(RequestRecorder):
-    """Plain HTTP for the controller, TLS to the server."""
+    """Reads the requests of a controller, which speaks HTTP/1.1 over TLS to it."""
 
     def __init__(self, upstream: Upstream) -> None:
         super().__init__(upstream)
@@ -56,7 +56,7 @@ class DelayingProxy(RequestRecorder):
         super().stop()
 
     @override
-    def _pass_on(self, account: str, client: socket.socket, server: ssl.SSLSocket) -> None:
+    def _pass_on(self, account: str, client: ssl.SSLSocket, server: ssl.SSLSocket) -> None:
         for side in (client, server):
             side.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         with suppress(EOFError):
@@ -70,7 +70,7 @@ class DelayingProxy(RequestRecorder):
                 elif answer and client not in self._stalled:
                     client.sendall(answer)
 
-    def _forward(self, client: socket.socket, server: ssl.SSLSocket) -> None:
+    def _forward(self, client: ssl.SSLSocket, server: ssl.SSLSocket) -> None:
         request = _read_request(client)
         if not self.may_lead and re.match(rb"(PUT|POST) \S+/leases", request):
             raise EOFError
@@ -86,7 +86,7 @@ class DelayingProxy(RequestRecorder):
             client.sendall(server.recv(65536))
 
 
-def _read_request(client: socket.socket) -> bytes:
+def _read_request(client: ssl.SSLSocket) -> bytes:
     request = b""
     while data := client.recv(65536):
         request += data

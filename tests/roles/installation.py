@@ -222,12 +222,10 @@ class Installation:
 
     def _write_kubeconfig(self, account: str, name: str, server: str) -> None:
         token = self.cluster.kubectl("create", "token", account, "-n", NAMESPACE).strip()
-        authority = base64.b64encode(self.recorder.authority.certificate_pem).decode()
-        cluster = {"server": server, "certificate-authority-data": authority}
         content = {
             "apiVersion": "v1",
             "kind": "Config",
-            "clusters": [{"name": "c", "cluster": cluster}],
+            "clusters": [{"name": "c", "cluster": self.recorder.cluster_at(server)}],
             "users": [{"name": "u", "user": {"token": token}}],
             "contexts": [{"name": "x", "context": {"cluster": "c", "user": "u"}}],
             "current-context": "x",

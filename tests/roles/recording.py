@@ -59,8 +59,8 @@ class RequestRecorder:
     def __init__(self, upstream: Upstream) -> None:
         self._upstream = upstream
         now = datetime.now(UTC)
-        self.authority = make_authority(now=now)
-        self._tls = server_context(make_server_pair(self.authority, ["127.0.0.1"], now=now))
+        self._authority = make_authority(now=now)
+        self._tls = server_context(make_server_pair(self._authority, ["127.0.0.1"], now=now))
         self._listeners: list[socket.socket] = []
         self._clients: set[socket.socket] = set()
         self._accepting: list[threading.Thread] = []
@@ -76,6 +76,11 @@ class RequestRecorder:
             and one.right is not None
             and (one.code == code if code is not None else one.code != 403)
         }
+
+    def cluster_at(self, url: str) -> dict[str, str]:
+        """Return the entry of a kubeconfig's cluster that reaches this proxy by `url`."""
+        authority = base64.b64encode(self._authority.certificate_pem).decode()
+        return {"server": url, "certificate-authority-data": authority}
 
     def listen_tcp(self, account: str) -> str:
         """Return the URL that is `account`'s way to the server."""

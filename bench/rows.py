@@ -88,7 +88,13 @@ SECTIONS: Final = {
                 for settings in ("defaults", "production")
                 for count in DEATH
             ),
-            Row("defaults_100m_s", f"defaults: until all {DEATH[-1]:,} have moved, at 100m", "s"),
+            Row(
+                "defaults_100m_s",
+                f"defaults: until all {DEATH[-1]:,} have moved, at 100m",
+                "s",
+                reason="The quota limits how fast addresses move, and that work begins only "
+                "after the failover time.",
+            ),
         ],
     ),
     "many": Section(

@@ -65,7 +65,9 @@ def test_each_row_is_on_one_of_the_two_pages(bench):
     assert bench.run().exit_code == 0
     first, trouble = bench.page.read_text().split("## Ordinary trouble")
     assert first.count("\n| ") == 1 + len(HEADLINES) == 24
-    assert "a node dies](measurements.md#failover) | 1 ms | 4 ms | 0.25 | FerroLB |" in first
+    assert (
+        "leave a dead node](measurements.md#many-addresses) | 1 s | 4 s | 0.25 | FerroLB |" in first
+    )
     assert "| `death` |" in trouble
     second = bench.measurements.read_text()
     figures = re.findall(r"^\| [^|]+ \| \d", first + second, re.MULTILINE)
@@ -87,18 +89,18 @@ def test_the_pages_have_each_heading_that_the_manual_links_to(bench):
 
 
 def test_a_step_that_fails_is_left_out_and_alone_is_repeated(bench):
-    result = bench.run(broken="failover MetalLB")
+    result = bench.run(broken="death MetalLB")
     assert (result.exit_code, "no lab" in result.output) == (1, True)
-    assert "#failover) | 1 ms |  |  |  |" in bench.page.read_text()
-    assert (bench.run().exit_code, bench.measured) == (0, ["failover MetalLB"])
-    assert "#failover) | 1 ms | 4 ms |" in bench.page.read_text()
+    assert "#many-addresses) | 1 s |  |  |  |" in bench.page.read_text()
+    assert (bench.run().exit_code, bench.measured) == (0, ["death MetalLB"])
+    assert "#many-addresses) | 1 s | 4 s |" in bench.page.read_text()
 
 
 def test_a_run_resumes_from_the_committed_samples(bench):
-    bench.run(broken="failover MetalLB")
+    bench.run(broken="death MetalLB")
     shutil.rmtree(bench.results)
     bench.run()
-    assert bench.measured == ["failover MetalLB"]
+    assert bench.measured == ["death MetalLB"]
 
 
 def test_a_single_case_is_measured_again_by_turns_and_serves_the_whole_run(bench):
@@ -126,7 +128,7 @@ def test_a_published_case_replaces_only_its_rows_and_names_its_version(bench, mo
     page = bench.page.read_text()
     assert "#speakers-with-many-services) (9.9.9) | 11 ms (1 to 21) | 4 ms |" in page
     assert page.count("9.9.9") == 2
-    assert "#failover) | 1 ms | 4 ms |" in page
+    assert "#many-addresses) | 1 s | 4 s |" in page
     assert "Measured later: `arrival`, with FerroLB 9.9.9" in bench.measurements.read_text()
 
 
@@ -148,8 +150,8 @@ def test_a_case_that_varies_has_three_runs_on_both_sides(bench):
 
 
 def test_a_named_page_shows_any_run(bench, tmp_path):
-    bench.run("--quick", "--case=failover", f"--page={tmp_path / 'page.md'}")
-    assert "#failover) | 1 ms | 4 ms |" in (tmp_path / "page.md").read_text()
+    bench.run("--quick", "--case=death", f"--page={tmp_path / 'page.md'}")
+    assert "#many-addresses) | 1 s | 4 s |" in (tmp_path / "page.md").read_text()
     assert "Controller, 20 Services" in (tmp_path / "measurements.md").read_text()
 
 

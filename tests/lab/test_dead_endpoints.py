@@ -16,10 +16,11 @@ WEB, OTHER, *_ = addresses_of("n1", NODES)
 
 
 @pytest.fixture
-def cluster(tmp_path, monkeypatch):
+def cluster(tmp_path, monkeypatch, request):
     """Both Services have a Pod on each node, and their address on n1. Only `web` opts in."""
     monkeypatch.setenv("FERROLB_DROP_DEAD_ENDPOINTS", "true")
-    with Lab.up(LabOptions(name="dead", root=tmp_path)) as lab:
+    is_fast = getattr(request, "param", "fast") == "fast"
+    with Lab.up(LabOptions(name="dead", root=tmp_path, has_fast_failover=is_fast)) as lab:
         up = LabCluster(folder=tmp_path, kubeconfig=lab.kubeconfig, lab=lab)
         up.wait_members()
         for node in NODES:
@@ -80,6 +81,8 @@ def test_a_dead_nodes_pod_is_dropped_if_its_service_asks_and_else_reported(clust
     assert marked(cluster) == ["web-n2"]
 
 
+# The lab's own FERROLB_FAILOVER_TIME would take precedence over the annotation.
+@pytest.mark.parametrize("cluster", ["defaults"], indirect=True)
 def test_a_needless_move_is_told_and_an_annotation_raises_the_time_even_without_the_api(cluster):
     lab = cluster.lab
 
@@ -91,12 +94,12 @@ def test_a_needless_move_is_told_and_an_annotation_raises_the_time_even_without_
     wait_until("an address moves", lambda: announcements() > before)
     lab.heal("black-hole", "n1")
     finding = wait_finding(cluster, "needlessFailover")
-    assert re.match(r"n1 was silent for [\d.]+ s .* failover time of 0.3 s", finding["text"])
+    assert re.match(r"n1 was silent for [\d.]+ s .* failover time of 4.5 s", finding["text"])
     assert "daemonset/speaker FERROLB_FAILOVER_TIME=" in finding["do"][0]
     assert "FERROLB_FAILOVER_TIME=" in str(ask(cluster, "explain", "node", "n1")["do"])
     wait_until("a Warning", lambda: "n1 was silent for" in cluster.kubectl("get", "events"))
 
-    settings = ("ferrolb.io/failover-time=4s", "ferrolb.io/restart-grace=soon")
+    settings = ("ferrolb.io/failover-time=8s", "ferrolb.io/restart-grace=soon")
     cluster.kubectl("annotate", "-n=metallb-system", "pod/speaker-n1", *settings)
     lab.fault("stop", "n1")
     lab.fault("api-stop", "n1")
@@ -105,6 +108,6 @@ def test_a_needless_move_is_told_and_an_annotation_raises_the_time_even_without_
     wait_until("it answers probes", lambda: lab.exec("n1", probe).returncode == 0)
     lab.heal("api-stop", "n1")
     assert "'soon' is not a time" in wait_finding(cluster, "podAnnotationIgnored")["text"]
-    assert "4 s, from the annotation" in str(ask(cluster, "explain", "node", "n1"))
+    assert "8 s, from the annotation" in str(ask(cluster, "explain", "node", "n1"))
     wait_home(cluster)
     assert cluster.curl(WEB)["pod"]

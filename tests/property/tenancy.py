@@ -71,6 +71,8 @@ class Judge:
         self.faults = []
         self.last = {}
         """What each Service has had, as far as it or its backup can tell."""
+        self.recreated = {}
+        """The former addresses of Services without their record: only the controller knows them."""
         self.latest_holder = {}
         self.promised = set()
         """The pools of the file that is being applied."""
@@ -132,7 +134,8 @@ class Judge:
             elif age_s < 2 or named in self.promised:
                 self.faults.append(f"early fallback: {key} has not waited for {named}")
         best = self._best_pools(obj, self.pools | self.promised)
-        is_chosen = not (self._shares(ips) or (last and set(ips) & set(last.ips)))
+        former = last.ips if last else self.recreated.get(key, ())
+        is_chosen = not (self._shares(ips) or set(ips) & set(former))
         if key in self.waiting and "shop" in best and given != "shop" and is_chosen:
             self.faults.append(f"order of a file: {key} gets {given}")
         for ip in ips:

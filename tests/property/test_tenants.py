@@ -76,8 +76,7 @@ class Story:
         self.judge = Judge(self.server)
         self.manifests = {key: any_service(self.rng, key) for key in KEYS}
         self.backups = {}
-        self.recreated = {}
-        """Services that have lost their record, so that only the controller knows their past."""
+        self.recreated = self.judge.recreated
         self.told, self.unpredictable = [], []
         self.observer = Observed("controller")
         for plural in ("services", "ipaddresspools", "namespaces"):

@@ -174,8 +174,9 @@ async def test_each_session_returns_with_its_route_after_the_routers_restart(ret
         await asyncio.sleep(1)
         for name in returning:
             cluster.router.refused.remove(name)
-            while name not in cluster.router.sessions:  # noqa: ASYNC110
-                await asyncio.sleep(0.1)
+            async with asyncio.timeout(180):
+                while name not in cluster.router.sessions:  # noqa: ASYNC110 - it has no event
+                    await asyncio.sleep(0.1)
             assert await next_hops_during(cluster, 2) == {max(cluster.router.sessions)}
 
 

@@ -152,7 +152,7 @@ REASONS: Final = (
         code="speakerSilent",
         word="silent",
         phrase="the speaker on {} was silent",
-        recovery="the speaker on {} was back",
+        recovery="{} answered again",
         forecast="{} would be out of service",
         is_fault=IsFault.ALWAYS,
     ),

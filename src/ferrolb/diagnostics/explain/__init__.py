@@ -12,7 +12,6 @@ from ferrolb.diagnostics.explain.candidates import next_hops
 from ferrolb.diagnostics.explain.catalogue import CATALOGUE, Entry, Finding, Kind
 from ferrolb.diagnostics.explain.checks.assignments import overwritten_services
 from ferrolb.diagnostics.explain.checks.examination import Examination
-from ferrolb.diagnostics.explain.checks.failover import silent_nodes
 from ferrolb.diagnostics.explain.checks.moves import last_move, recent_moves
 from ferrolb.diagnostics.explain.checks.replies import (
     ineffective_annotations,
@@ -23,6 +22,7 @@ from ferrolb.diagnostics.explain.conflicts import concerned_services
 from ferrolb.diagnostics.explain.failover_readiness import readiness
 from ferrolb.diagnostics.explain.failover_time import needless_moves
 from ferrolb.diagnostics.explain.finding import as_sentence
+from ferrolb.diagnostics.explain.gossip import silent_nodes
 from ferrolb.diagnostics.explain.migration.additions import additions
 from ferrolb.diagnostics.explain.migration.installed import Migration
 from ferrolb.diagnostics.explain.migration.report import check_migration, check_way_back

@@ -13,7 +13,7 @@ from ferrolb.diagnostics.explain.finding import answer_of
 from ferrolb.diagnostics.explain.ports import PORTS, SHARED, port_list
 from ferrolb.diagnostics.explain.segment import unannounced_external_ip
 from ferrolb.diagnostics.explain.service_answer import explain_service
-from ferrolb.diagnostics.report import Answer, Cause, Severity
+from ferrolb.diagnostics.report import Answer, Cause, Severity, name_some
 from ferrolb.model import IPAddress, Pool, Port, Service, ServiceKey, is_buggy
 
 if TYPE_CHECKING:
@@ -58,7 +58,8 @@ def explain_address(
     decisions = examination.decisions
     snapshot = decisions.snapshot
     answers = {}
-    for key in users_of(decisions, ip):
+    keys = users_of(decisions, ip)
+    for key in keys:
         own = [
             connection
             for connection in connections
@@ -75,7 +76,10 @@ def explain_address(
         return first
     ports = [cause for cause in first.causes if cause.subject == PORTS]
     rest = [cause for cause in first.causes if cause.subject not in (PORTS, SHARED)]
-    return replace(first, causes=(*rest[:_LEADING_LINES], *ports, *others, *rest[_LEADING_LINES:]))
+    causes = (*rest[:_LEADING_LINES], *ports, *others, *rest[_LEADING_LINES:])
+    holders = [key for key in keys if ip in snapshot.services[key].addresses_in_status]
+    sharing = f" {ip} is shared by {name_some(holders)}." if holders[1:] else ""
+    return replace(first, verdict=first.verdict + sharing, causes=causes)
 
 
 def _sharer_line(service: Service, answer: Answer) -> Cause:

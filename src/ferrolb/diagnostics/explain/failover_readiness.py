@@ -6,6 +6,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from ferrolb.diagnostics.explain.candidates import Candidate, Sessions, candidates
+from ferrolb.diagnostics.explain.probes import probers
 from ferrolb.diagnostics.report import Severity, name_some
 from ferrolb.model import ProbeOutcome
 
@@ -54,7 +55,7 @@ def readiness(decisions: Decisions) -> dict[PoolName, Readiness]:
     Only steady probes show that. A node that announces only by BGP also needs a session.
     """
     probes = defaultdict[tuple[str, str], set[str]](set)
-    for prober in decisions.facts.keys() - decisions.gaps.silent - decisions.gaps.without_api:
+    for prober in probers(decisions):
         for probe in decisions.facts[prober].probes:
             probes[probe.node, probe.pool].add(
                 ProbeOutcome.PASSING if probe.passes else probe.seen or ProbeOutcome.SILENT.value

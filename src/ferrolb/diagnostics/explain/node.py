@@ -11,7 +11,7 @@ from ferrolb.diagnostics.explain.exclusions import node_obstacle
 from ferrolb.diagnostics.explain.failover_time import failover_lines
 from ferrolb.diagnostics.explain.finding import answer_of, not_found, time_of
 from ferrolb.diagnostics.explain.forwarding import not_serving, probation_lines
-from ferrolb.diagnostics.explain.gossip import without_api
+from ferrolb.diagnostics.explain.gossip import blocked_gossip, cut_off, without_api
 from ferrolb.diagnostics.explain.planned_work import cordon_line
 from ferrolb.diagnostics.explain.programs import speaker_complaint
 from ferrolb.diagnostics.explain.routing import no_peer
@@ -33,14 +33,15 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
     if name not in snapshot.nodes:
         return not_found("node", name, snapshot.nodes)
     if found := node_obstacle(decisions, name):
-        absent = segment.standing_in(decisions).get(name)
-        going_on = [
-            *([absent.as_cause()] if absent else ()),
-            *_traffic_for_other_nodes(decisions, name),
-        ]
+        going_on = [*_traffic_for_other_nodes(decisions, name)]
+        if absent := segment.standing_in(decisions).get(name):
+            opening = f"Node {name} keeps its addresses for now, but"
+            return answer_of(found, snapshot, opening, [absent.as_cause(), *going_on])
         return answer_of(found, snapshot, f"Node {name} announces nothing:", going_on)
+    apart = [finding.rated(Severity.ERROR) for finding in cut_off(decisions, [name])]
     sessions = [session_state(decisions, name, peer) for peer in decisions.bgp(name).peers]
     problems = [
+        *apart,
         *(finding for finding in sessions if finding.severity is Severity.ERROR),
         *filter(None, _problems(decisions, name)),
     ]
@@ -60,7 +61,8 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
             if interface.can_announce
         ]
     if problems:
-        return answer_of(problems[0], snapshot, f"Node {name} may announce, but", lines)
+        state = "is cut off:" if apart else "may announce, but"
+        return answer_of(problems[0], snapshot, f"Node {name} {state}", lines)
     counts = [
         f"{count_of(sum(name in nodes for nodes in statuses.values()), 'Service')} {how}"
         for kind, statuses, how in (
@@ -99,7 +101,7 @@ def _traffic_for_other_nodes(decisions: Decisions, name: NodeName) -> Iterator[C
 def _problems(decisions: Decisions, name: NodeName) -> Iterator[Finding | None]:
     yield not_serving(decisions, name)
     yield without_api(decisions, [name])
-    yield segment.blocked_gossip(decisions, [name])
+    yield blocked_gossip(decisions, [name])
     yield segment.closed_socket(decisions, name)
     yield speaker_complaint(decisions.snapshot, name)
     listing = [

@@ -6,8 +6,13 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
+from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.forwarding import Path, path_through, pod_nodes_of
 from ferrolb.diagnostics.explain.clients import shuts_out
+from ferrolb.diagnostics.explain.gossip import cut_off_nodes
+from ferrolb.diagnostics.explain.silent_endpoints import stranded_services
 from ferrolb.model import BadAddress, Endpoints, NodeName, ProbeOutcome
 
 if TYPE_CHECKING:
@@ -33,7 +38,7 @@ class ProbeEvidence:
 
 
 class ProbeReports:
-    """The probe results of all running speakers."""
+    """The probe results of all running speakers, without failures that a silent node explains."""
 
     def __init__(self, decisions: Decisions) -> None:
         self._decisions = decisions
@@ -42,10 +47,15 @@ class ProbeReports:
         self._silent: dict[tuple[str, int], set[NodeName]] = defaultdict(set)
         # by node and pool, from speakers of 0.8, which report nothing finer
         self._outcomes: dict[tuple[str, str], set[str]] = defaultdict(set)
-        for prober in decisions.facts.keys() - decisions.gaps.silent - decisions.gaps.without_api:
+        apart = cut_off_nodes(decisions)
+        stranded = {
+            str(ip) for each, _ in stranded_services(decisions) for ip in addresses_of(each)
+        }
+        for prober in probers(decisions):
             facts = decisions.facts[prober]
             for lane in facts.lanes:
-                self._add(lane)
+                if lane.node not in apart:
+                    self._add(_without(lane, stranded) if stranded else lane)
             for probe in () if facts.lanes else facts.probes:
                 self._outcomes[probe.node, probe.pool].add(probe.seen)
         self.suspects = {
@@ -122,6 +132,18 @@ class ProbeReports:
             for source in addresses
             if not isinstance(source, BadAddress) and source.version == ip.version
         )
+
+
+def probers(decisions: Decisions) -> set[NodeName]:
+    """Return the nodes whose reports on probes are current, and say something about the others."""
+    gaps = decisions.gaps
+    return decisions.facts.keys() - gaps.silent - gaps.without_api - cut_off_nodes(decisions).keys()
+
+
+def _without(lane: LaneFacts, ips: Collection[str]) -> LaneFacts:
+    """Forget the silence of these addresses, which may also be what has exhausted the lane."""
+    silent = tuple(each for each in lane.silent if each[0] not in ips)
+    return replace(lane, silent=silent, is_exhausted=False)
 
 
 def _is_dead(lane: LaneFacts) -> bool:

@@ -132,6 +132,8 @@ class Entry:
 
     Their diagnoses then show it as a warning instead of a remark.
     """
+    is_fatal: bool = field(kw_only=True, default=False)
+    """Whether it `impairs` them so that no client gets an answer, which makes it an error."""
     is_uncertain: bool = field(kw_only=True, default=False)
     """Whether the finding may be a false alarm.
 

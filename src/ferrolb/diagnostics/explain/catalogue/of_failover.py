@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from ferrolb.diagnostics.explain.catalogue.entry import Entry, Harmless, Kind, Offer, Run
 from ferrolb.diagnostics.report import Severity
 
@@ -18,9 +20,32 @@ ENDPOINT_ON_SILENT_NODE = Entry(
         "check the power and network of {nodes:some}",
         "to shorten such outages, use externalTrafficPolicy: Local, or --drop-dead-endpoints",
     ),
-    meaning="Service proxies and ingress controllers still use a dead node's Pods.",
+    meaning="Service proxies and ingress controllers still use the Pods of a dead or cut-off node.",
     remedy="Use the policy `Local`, or [drop dead endpoints](dead-endpoints.md).",
     impairs=True,
+)
+ALL_ON_SILENT_NODE = replace(
+    ENDPOINT_ON_SILENT_NODE.variant(
+        "all ready Pods of {service:some} are on the silent node {nodes:some}, so clients get no "
+        "answer",
+        ENDPOINT_ON_SILENT_NODE.do[0],
+        "to survive the loss of a node, run Pods on several nodes",
+    ),
+    is_fatal=True,
+)
+ENDPOINT_ON_CUT_OFF_NODE = ENDPOINT_ON_SILENT_NODE.variant(
+    "a ready endpoint of {service:some} is on {nodes:some}, which is cut off: new connections that "
+    "other nodes send there fail",
+    "repair the network of {nodes:some}, or drain it: its Pods stay ready while it reaches the API "
+    "server",
+)
+ALL_ON_CUT_OFF_NODE = replace(
+    ENDPOINT_ON_CUT_OFF_NODE,
+    text=(
+        "all ready Pods of {service:some} are on {nodes:some}, which is cut off, so clients get no "
+        "answer"
+    ),
+    is_fatal=True,
 )
 
 NEEDLESS_FAILOVER = Entry(

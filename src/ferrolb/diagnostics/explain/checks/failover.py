@@ -6,15 +6,17 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import ConditionReason, read_conditions
-from ferrolb.decisions.dead_nodes import DROP_LABEL, DROPPING, read_silence_report
+from ferrolb.decisions.dead_nodes import DROP_LABEL, DROPPING
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.backups import backup_routes
 from ferrolb.diagnostics.explain.catalogue import of_failover
 from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.failover_time import needless_failovers
 from ferrolb.diagnostics.explain.finding import age_s, on_nodes
+from ferrolb.diagnostics.explain.gossip import silence_reporters, silent_nodes
 from ferrolb.diagnostics.explain.programs import is_about_marking, reported
 from ferrolb.diagnostics.explain.settings import allow_marking, has_operator
+from ferrolb.diagnostics.explain.silent_endpoints import endpoints_on_silent_nodes
 from ferrolb.model import ObjectRef
 
 if TYPE_CHECKING:
@@ -22,45 +24,10 @@ if TYPE_CHECKING:
 
     from ferrolb.diagnostics.explain.catalogue import Finding
     from ferrolb.diagnostics.snapshot import Decisions
-    from ferrolb.model import NodeName, ServiceKey
+    from ferrolb.model import ServiceKey
 
 STAYS_S: Final = 30.0
 """The age from which a mark on a living node is reported. A kubelet undoes one within 10 s."""
-
-
-def silent_nodes(decisions: Decisions) -> frozenset[str]:
-    """Return the Ready nodes whose kernels do not answer, and that are not merely cut off.
-
-    With `--drop-dead-endpoints`, speakers report them some seconds sooner.
-    """
-    state = decisions.snapshot.state
-    reports = {
-        node: read_silence_report(state(f"speaker-{node}")) for node in _reporters(decisions)
-    }
-    confirmed = {node for report in reports.values() for node in report.confirmed}
-    speaking = {node for node, report in reports.items() if report.named}
-    return decisions.gaps.dead | (confirmed - speaking)
-
-
-def _reporters(decisions: Decisions) -> list[NodeName]:
-    facts = decisions.facts.items()
-    return [node for node, own in facts if own.gossip and own.gossip.reports_silence]
-
-
-def _endpoints_on_silent_nodes(decisions: Decisions) -> Iterator[Finding]:
-    """Leave out the policy `Local`, whose clients use only the announcing node's endpoints."""
-    snapshot = decisions.snapshot
-    for node in sorted(silent_nodes(decisions)):
-        keys = [
-            key
-            for key, endpoints in snapshot.endpoints.items()
-            if node in endpoints.ready
-            and key.namespace != snapshot.installation.namespace
-            and key in snapshot.services
-            and not snapshot.services[key].is_local
-        ]
-        if keys:
-            yield of_failover.ENDPOINT_ON_SILENT_NODE(service=sorted(keys), nodes=[node])
 
 
 def _ignored_annotations(decisions: Decisions) -> list[Finding]:
@@ -95,7 +62,7 @@ def _obstacles_to_dropping(decisions: Decisions) -> Iterator[Finding]:
 
 
 def _why_dropping_is_off(decisions: Decisions) -> str:
-    if not _reporters(decisions):
+    if not silence_reporters(decisions):
         return "the speakers do not have --drop-dead-endpoints, or do not use fast failover"
     state = decisions.snapshot.state("controller")
     if state and DROPPING not in read_conditions(state):
@@ -138,7 +105,7 @@ def _staying_marks(decisions: Decisions) -> Iterator[Finding]:
 
 FAILOVER: Final = (
     Check("backup routes", backup_routes, needs_facts=True),
-    Check("endpoints on silent nodes", _endpoints_on_silent_nodes, needs_facts=True),
+    Check("endpoints on silent nodes", endpoints_on_silent_nodes, needs_facts=True),
     Check("marked Pods", _staying_marks, needs_facts=True),
     Check("needless failovers", needless_failovers, needs_facts=True),
     Check("Pods' annotations", _ignored_annotations, needs_facts=True),

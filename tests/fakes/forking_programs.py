@@ -15,7 +15,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-import ferrolb.cli.explain
+import ferrolb.cli.subjects
 import ferrolb.controller
 import ferrolb.sandbox.envtest
 import ferrolb.speaker.program

@@ -174,6 +174,12 @@ def test_a_plan_that_may_be_incomplete_does_not_succeed(saved, kind):
         ("explain -n default svc ", "kept smtp web :4"),
         ("explain ip 192.0.2.4", "192.0.2.40 :4"),
         ("explain node n1 ", ":4"),
+        ("explain -n def", "default :4"),
+        ("status --lb-namespace ", "default :4"),
+        ("status --ignore poolNearlyF", "poolNearlyFull :4"),
+        ("explain --ignore probesUnans", "probesUnanswered :4"),
+        ("plan --ignore poolNearlyF", ":4"),
+        ("plan --ignore ruleB", "ruleBroken :4"),
         ("plan --from=missing --drain ", ":4"),
     ],
 )

@@ -74,6 +74,27 @@ def test_an_unknown_command_is_a_usage_error():
     assert "No such command" in result.output
 
 
+def test_help_and_the_tab_key_load_no_diagnosis():
+    source = """
+import sys
+from click.shell_completion import ShellComplete
+from ferrolb.cli.root import _DIAGNOSTICS, root
+
+tab = ShellComplete(root, {}, "ferrolb", "").get_completions
+print(*(item.value for item in tab([], "s")), file=sys.stderr)
+for name in _DIAGNOSTICS:
+    root([name, "--help"], standalone_mode=False)
+    tab([name], "--")
+print(*(item.value for item in tab(["status", "--fail-on=warning"], "--wa")), file=sys.stderr)
+heavy = {"asyncio", "yaml", "ferrolb.model", "ferrolb.diagnostics"}
+print(*heavy & sys.modules.keys(), file=sys.stderr)
+"""
+    done = subprocess.run(
+        [sys.executable, "-c", source], capture_output=True, text=True, check=True
+    )
+    assert done.stderr.split() == ["speaker", "status", "--watch"]
+
+
 def test_the_controller_does_not_load_the_api_server():
     source = (
         "import sys, ferrolb.controller; "

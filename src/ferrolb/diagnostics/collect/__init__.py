@@ -17,6 +17,7 @@ from ferrolb.diagnostics.collect.intent import (
     parse_target,
     read_applied,
 )
+from ferrolb.diagnostics.collect.listing import Wanted, ask_list
 from ferrolb.diagnostics.collect.migrating import read_migration, read_status_kinds
 from ferrolb.diagnostics.collect.move_feed import MoveFeed
 from ferrolb.diagnostics.collect.pod_logs import read_pod_logs
@@ -36,6 +37,8 @@ __all__ = [
     "MoveFeed",
     "Query",
     "SnapshotReader",
+    "Wanted",
+    "ask_list",
     "ask_preflight",
     "ask_status",
     "did_you_mean",

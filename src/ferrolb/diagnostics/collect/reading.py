@@ -59,6 +59,8 @@ class SnapshotReader:
         """Start with an empty snapshot. Without `lb_namespace`, all namespaces are searched."""
         self._source = source
         self._lb_namespace = lb_namespace
+        self._scope = _ALL
+        """Where "all" Services, endpoints and events are read: everywhere, or in one namespace."""
         self._snapshot = Snapshot()
         self._objects: dict[str, list[JsonObject]] = {}
         self._service_texts: dict[ServiceKey, msgspec.Raw] = {}
@@ -201,8 +203,8 @@ class SnapshotReader:
     async def read_services(self, key: ServiceKey | None = None) -> None:
         """Read one Service, or all."""
         if key is None:
-            self._add_services(await self._read(kube.SERVICES, _ALL, self._decode_service))
-            if kube.SERVICES.kind not in self._unread:
+            self._add_services(await self._read(kube.SERVICES, self._scope, self._decode_service))
+            if kube.SERVICES.kind not in self._unread and self._scope is _ALL:
                 self._snapshot = replace(self._snapshot, has_all_services=True)
             return
         query = Query(namespace=key.namespace, name=key.name)
@@ -211,6 +213,13 @@ class SnapshotReader:
             if writer not in {"", *kube.CONTROLLER_MANAGERS}:
                 writers = {**self._snapshot.status_writers, key: writer}
                 self._snapshot = replace(self._snapshot, status_writers=writers)
+
+    async def read_visible_services(self, namespace: str) -> None:
+        """Read all Services. If that fails, confine this and later lists to `namespace`, if any."""
+        await self.read_services()
+        if namespace and self._unread.pop(kube.SERVICES.kind, ""):
+            self._scope = Query(namespace=namespace)
+            await self.read_services()
 
     async def read_warnings(self) -> None:
         """Read the Warning events of the installation's namespace, and those of Nodes."""
@@ -284,7 +293,7 @@ class SnapshotReader:
 
     async def read_all_events(self, fields: dict[str, str]) -> None:
         """Add to the snapshot all events about Services that match this field selector."""
-        query = Query(fields={"involvedObject.kind": "Service", **fields})
+        query = replace(self._scope, fields={"involvedObject.kind": "Service", **fields})
         found = await self._read(kube.EVENTS, query, _decode_object)
         events = {key: list(known) for key, known in self._snapshot.events.items()}
         for event in found:
@@ -331,7 +340,7 @@ class SnapshotReader:
 
     async def read_endpoints(self, key: ServiceKey | None = None) -> None:
         """Read the endpoints of one Service, or of all."""
-        query = _slices_of(key) if key else _ALL
+        query = _slices_of(key) if key else self._scope
         slices: dict[ServiceKey, list[kube.EndpointSliceObject]] = {}
         for endpoint_slice in await self._read(
             kube.ENDPOINT_SLICES, query, kube.decode_endpoint_slice

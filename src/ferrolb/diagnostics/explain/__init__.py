@@ -19,6 +19,7 @@ from ferrolb.diagnostics.explain.checks.replies import (
 )
 from ferrolb.diagnostics.explain.clients import Connection, Symptom
 from ferrolb.diagnostics.explain.conflicts import concerned_services
+from ferrolb.diagnostics.explain.exclusions import node_obstacle
 from ferrolb.diagnostics.explain.failover_readiness import readiness
 from ferrolb.diagnostics.explain.failover_time import needless_moves
 from ferrolb.diagnostics.explain.finding import as_sentence
@@ -85,6 +86,7 @@ __all__ = [
     "needs_all_services",
     "needs_explanations",
     "next_hops",
+    "node_obstacle",
     "overwritten_services",
     "readiness",
     "recent_moves",

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce import addresses_of
 from ferrolb.diagnostics.explain import (
     Health,
     ServiceCounts,
@@ -20,19 +19,22 @@ from ferrolb.diagnostics.explain import (
     stand_ins,
 )
 from ferrolb.diagnostics.report import Answer, Severity
+from ferrolb.diagnostics.rows import (
+    natural,
+    pool_names,
+    service_rows,
+    services_by_node,
+    session_rows,
+)
 from ferrolb.diagnostics.ui.messages import Entry
 from ferrolb.diagnostics.ui.search import words_of
-from ferrolb.diagnostics.ui.sessions import session_rows
 from ferrolb.diagnostics.ui.usage_bars import pool_strips
 
 if TYPE_CHECKING:
+    from ferrolb.diagnostics.rows import ServiceRow, SessionRow
     from ferrolb.diagnostics.snapshot import Decisions
-    from ferrolb.diagnostics.ui.sessions import Cell
     from ferrolb.diagnostics.ui.usage_bars import UsageBar
-    from ferrolb.model import NodeName, PoolName, Service, ServiceKey
-
-_ANNOUNCED: Final = "announced"
-"""The state shown for a healthy Service; not "works", as the web page never connects to it."""
+    from ferrolb.model import NodeName, PoolName
 
 
 class Overview:
@@ -54,12 +56,8 @@ class Overview:
             )
             for finding in current_findings(self._verdicts)
         ]
-        snapshot = decisions.snapshot
-        self.services = {
-            key: self._service(key)
-            for key in sorted(snapshot.services)
-            if snapshot.services[key].is_load_balancer
-        }
+        self._rows = service_rows(self._verdicts)
+        self.services = {key: _entry_of(row) for key, row in self._rows.items()}
 
     @property
     def headline(self) -> str:
@@ -94,23 +92,23 @@ class Overview:
     @cached_property
     def entries(self) -> tuple[Entry, ...]:
         """The rows for all Services, nodes and pools, which the page's search looks through."""
-        pools = self.decisions.pools.pools
-        named = {"node": self.decisions.snapshot.nodes, "pool": {*pools.pools, *pools.invalid}}
+        named = {"node": [*map(str, self.nodes)], "pool": [*map(str, pool_names(self.decisions))]}
         others = (
             Entry(kind, name, words=words_of(name))
             for kind, names in named.items()
-            for name in sorted(names)
+            for name in names
         )
         return (*others, *self.services.values())
 
     @cached_property
-    def by_node(self) -> dict[str, list[Entry]]:
+    def nodes(self) -> list[NodeName]:
+        """The names of all nodes, sorted."""
+        return sorted(self.decisions.snapshot.nodes, key=natural)
+
+    @cached_property
+    def by_node(self) -> dict[str, list[ServiceRow]]:
         """The Services that each node announces."""
-        found: dict[str, list[Entry]] = {}
-        for entry in self.services.values():
-            for node in entry.nodes:
-                found.setdefault(node, []).append(entry)
-        return found
+        return services_by_node(self._rows.values())
 
     @cached_property
     def stand_ins(self) -> dict[NodeName, dict[NodeName, int]]:
@@ -137,9 +135,14 @@ class Overview:
         return pool_strips(self.decisions)
 
     @cached_property
-    def sessions(self) -> dict[NodeName, dict[str, Cell]]:
-        """The sessions of each node, by BGPPeer."""
-        return session_rows(self.decisions)
+    def sessions(self) -> dict[NodeName, dict[str, SessionRow]]:
+        """The sessions of each node, by BGPPeer; nodes with a session that is not up come first."""
+        found: dict[NodeName, dict[str, SessionRow]] = {}
+        for row in session_rows(self.decisions):
+            found.setdefault(row.node, {})[row.peer.name] = row
+        return dict(
+            sorted(found.items(), key=lambda own: all(row.is_up for row in own[1].values()))
+        )
 
     @cached_property
     def states(self) -> Counter[str]:
@@ -155,34 +158,16 @@ class Overview:
             or (verdict.doubt and verdict.doubt.code == code)
         ]
 
-    def _service(self, key: ServiceKey) -> Entry:
-        service = self.decisions.snapshot.services[key]
-        state = self.service_counts.states.get(key)
-        verdict = self._verdicts.by_service.get(key)
-        severity = verdict.health.tone if verdict else Severity.UNKNOWN
-        if state is None:
-            text = "being deleted" if service.is_being_deleted else "other class"
-        elif state is not State.SERVED:
-            text = state.label
-        elif verdict and verdict.health is not Health.NO_FAULT:
-            text = verdict.health.label
-        else:
-            text = _ANNOUNCED
-        addresses = tuple(map(str, service.addresses_in_status))
-        nodes = self.service_counts.announcers(key) if state is State.SERVED else ()
-        words = words_of(str(key), key.name, *addresses, *nodes)
-        return Entry(
-            "service",
-            str(key),
-            severity.value,
-            text,
-            addresses,
-            nodes,
-            words,
-            pool="" if state is None else self._pool_of(service),
-            ports=tuple(map(str, service.ports)),
-        )
 
-    def _pool_of(self, service: Service) -> str:
-        ips = addresses_of(service)
-        return (self.decisions.view.pool_of(service, ips) or "") if ips else ""
+def _entry_of(row: ServiceRow) -> Entry:
+    return Entry(
+        "service",
+        str(row.key),
+        row.severity.value,
+        row.state,
+        row.addresses,
+        row.nodes,
+        words_of(str(row.key), row.key.name, *row.addresses, *row.nodes),
+        pool=row.pool,
+        ports=row.ports,
+    )

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from typing import TYPE_CHECKING, Any, Final
 
 from ferrolb.diagnostics.explain import State
 from ferrolb.diagnostics.report import Severity
-from ferrolb.model import BadAddress, parse_address
+from ferrolb.diagnostics.rows import address_order, natural
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -19,8 +18,6 @@ _MAX_CHOICES: Final = 200
 """The most values in a filter's menu, by frequency. The browser compares each at an update."""
 
 _WORST_FIRST: Final = (Severity.ERROR, Severity.UNKNOWN, Severity.WARNING, Severity.OK)
-
-_NUMBER: Final = re.compile(r"([0-9]{1,18})")
 
 _FILTERS: Final[dict[str, Callable[[Entry], Sequence[str]]]] = {
     "state": lambda entry: (entry.state,),
@@ -34,20 +31,10 @@ _STATE_LABELS: Final = {state.value: state.label for state in State}
 """Links may name a state as JSON does."""
 
 
-def natural(text: str) -> list[str | int]:
-    """Return a key that sorts `n2` before `n10`."""
-    return [int(part) if odd % 2 else part for odd, part in enumerate(_NUMBER.split(text))]
-
-
-def _address_sort_key(address: str) -> tuple[int, int]:
-    ip = parse_address(address)
-    return (0, 0) if isinstance(ip, BadAddress) else (ip.version, int(ip))
-
-
-_ORDERS: Final[dict[str, Callable[[Entry], list[Any]]]] = {
+_ORDERS: Final[dict[str, Callable[[Entry], Sequence[Any]]]] = {
     "name": lambda entry: natural(entry.name),
     "state": lambda entry: [_WORST_FIRST.index(Severity(entry.severity)), entry.state],
-    "address": lambda entry: [*map(_address_sort_key, entry.addresses)],
+    "address": lambda entry: [*map(address_order, entry.addresses)],
     "pool": lambda entry: natural(entry.pool) if entry.pool else [],
     "port": lambda entry: [natural(port)[1:] for port in entry.ports],
     "node": lambda entry: [*map(natural, entry.nodes)],
@@ -64,7 +51,7 @@ def select(entries: Iterable[Entry], selection: Selection) -> list[Entry]:
         if wanted := chosen_value(selection, name):
             found = [entry for entry in found if wanted in values_of(entry)]
     column, is_descending = order_of(selection)
-    keyed = [(_ORDERS[column](entry), entry) for entry in found]
+    keyed = [([*_ORDERS[column](entry)], entry) for entry in found]
     keyed.sort(key=lambda pair: pair[0], reverse=is_descending)
     return [entry for _, entry in sorted(keyed, key=lambda pair: not pair[0])]
 

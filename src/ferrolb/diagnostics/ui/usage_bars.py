@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.assign import uses_of_node, uses_of_service
 from ferrolb.decisions.config import read_used_addresses
 from ferrolb.diagnostics.report import name_some
+from ferrolb.diagnostics.rows import natural
 from ferrolb.model import BadAddress, IPAddress, PoolName, PoolRule, SubnetAddress, is_buggy
 
 if TYPE_CHECKING:
@@ -113,7 +114,7 @@ def pool_strips(decisions: Decisions) -> dict[PoolName, list[UsageBar]]:
     if pools.is_frozen:
         for name, runs in _frozen_runs(decisions, held).items():
             strips.setdefault(name, []).append(UsageBar("in no valid pool", runs))
-    return dict(sorted(strips.items()))
+    return {name: strips[name] for name in sorted(strips, key=natural)}
 
 
 def _assigned_runs(decisions: Decisions) -> dict[IPAddress, Run]:

@@ -7,23 +7,18 @@ from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.config import (
-    BGP_ADVERTISEMENT_KIND,
-    L2_ADVERTISEMENT_KIND,
-    PEER_KIND,
-    POOL_KIND,
-)
+from ferrolb.decisions.config import PEER_KIND, POOL_KIND
 from ferrolb.diagnostics.explain import (
     explain_address,
     explain_node,
     explain_peer,
-    explain_pool,
     explain_service,
     users_of,
 )
 from ferrolb.diagnostics.report import Answer, Severity
+from ferrolb.diagnostics.rows import natural, node_row, pool_answer, pool_row
 from ferrolb.diagnostics.ui.rendering import render
-from ferrolb.diagnostics.ui.selection import choices, chosen_value, natural, order_of, select
+from ferrolb.diagnostics.ui.selection import choices, chosen_value, order_of, select
 from ferrolb.diagnostics.ui.timeline import Incident, complete_moves, find_incidents
 from ferrolb.diagnostics.ui.usage_bars import Use
 from ferrolb.diagnostics.ui.way import way_of
@@ -78,6 +73,7 @@ class Views:
     ) -> None:
         self._overview = overview
         self._decisions = overview.decisions
+        self._examination = overview.service_counts.examination
         self._logged = logged
         self._adapt = adapt
 
@@ -123,7 +119,7 @@ class Views:
         """The page of one Service: its diagnosis, and the moves of its addresses between nodes."""
         namespace, _, name = question.name.partition("/")
         key = ServiceKey(namespace, name)
-        answer = self._adapt(explain_service(self._overview.service_counts.examination, key))
+        answer = self._adapt(explain_service(self._examination, key))
         return {
             "answer": answer,
             "way": way_of(answer, self._decisions.snapshot),
@@ -141,9 +137,7 @@ class Views:
             return {"answer": answer, "way": (), "entries": (), "changes": ()}
         keys = users_of(self._decisions, ip)
         unread = None if keys else self._read_failure_answer(POOL_KIND)
-        answer = unread or self._adapt(
-            explain_address(self._overview.service_counts.examination, ip)
-        )
+        answer = unread or self._adapt(explain_address(self._examination, ip))
         return {
             "answer": answer,
             "way": way_of(answer, self._decisions.snapshot),
@@ -154,7 +148,7 @@ class Views:
     def pools(self, question: Question) -> _Values:
         """The usage bars and the explanations of all pools."""
         page = _page(list(self._overview.pools), question, _POOLS)
-        answers = {name: self._explain_pool(name) for name in page.rows}
+        answers = {name: pool_row(self._examination, name).answer for name in page.rows}
         return {"page": page, "answers": answers, "unread": self._read_failure_answer(POOL_KIND)}
 
     def pool(self, question: Question) -> _Values:
@@ -164,25 +158,21 @@ class Views:
         runs = sorted(
             (run for strip in strips for run in strip.runs), key=lambda run: run.use is not Use.FREE
         )
-        return {"answer": self._explain_pool(name), "strips": strips, "page": _page(runs, question)}
+        answer = self._adapt(pool_answer(self._examination, name))
+        return {"answer": answer, "strips": strips, "page": _page(runs, question)}
 
     def nodes(self, question: Question) -> _Values:
         """All nodes with the addresses that they announce."""
-        page = _page(sorted(self._decisions.snapshot.nodes), question)
+        page = _page(self._overview.nodes, question)
         latest: dict[str, Change] = {}
         for change in reversed(self._moves.changes):
             latest[change.source] = latest[change.target] = change
         by_node = self._overview.by_node
         return {
             "page": page,
-            "answers": {
-                name: explain_node(self._overview.service_counts.examination, name)
-                for name in page.rows
-            },
-            "addresses": {
-                name: sorted({ip for entry in by_node.get(name, ()) for ip in entry.addresses})
-                for name in page.rows
-            },
+            "rows": [
+                node_row(self._examination, name, by_node.get(name, [])) for name in page.rows
+            ],
             "latest": latest,
             "unread": self._read_failure_answer("Node"),
         }
@@ -190,10 +180,11 @@ class Views:
     def node(self, question: Question) -> _Values:
         """The page of one node: its diagnosis, its Services, and address moves to and from it."""
         name = NodeName(question.name)
+        rows = self._overview.by_node.get(name, [])
         return {
             "answer": self._read_failure_answer("Node")
-            or self._adapt(explain_node(self._overview.service_counts.examination, name)),
-            "page": _page(self._overview.by_node.get(name, []), question),
+            or self._adapt(explain_node(self._examination, name)),
+            "page": _page([self._overview.services[row.key] for row in rows], question),
             "incidents": [
                 incident
                 for incident in self._incidents
@@ -213,14 +204,7 @@ class Views:
         names = [
             text_at(peer, "metadata", "name") for peer in self._decisions.snapshot.own(PEER_KIND)
         ]
-        answers = (
-            {}
-            if unread
-            else {
-                name: explain_peer(self._overview.service_counts.examination, name)
-                for name in names
-            }
-        )
+        answers = {} if unread else {name: explain_peer(self._examination, name) for name in names}
         return {
             "page": page,
             "rows": self._overview.sessions,
@@ -253,10 +237,6 @@ class Views:
     @cached_property
     def _moves(self) -> Moves:
         return complete_moves(self._overview, self._logged)
-
-    def _explain_pool(self, name: PoolName) -> Answer:
-        unread = self._read_failure_answer(POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND)
-        return unread or self._adapt(explain_pool(self._overview.service_counts.examination, name))
 
     def _read_failure_answer(self, *kinds: str) -> Answer | None:
         unread = self._decisions.snapshot.unread

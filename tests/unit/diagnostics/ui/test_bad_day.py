@@ -77,10 +77,10 @@ def test_filters(saved, selection, expected):
         ("-name", "taken 45", "idle dns"),
         ("address", "0 1 2", "dns mail idle late-1 late-2 outside taken"),
         ("-address", "idle mail dns 45", "1 0 late-1 late-2 outside taken"),
-        ("state", "idle 42 43 44 45 late-1", "9"),
+        ("state", "idle 42 43 44 45 late-1", "40 41"),
         ("port", "dns idle", "mail"),
         ("-pool", "idle mail", "dns late-1 late-2 outside taken"),
-        ("-node", "1 11", "45 taken"),
+        ("-node", "1 3", "45 taken"),
     ],
 )
 def test_sorting_is_by_number_and_puts_empty_cells_last(saved, sort, first, last):
@@ -136,7 +136,8 @@ def test_an_incident_counts_the_services_that_no_node_took(tmp_path):
 def test_sessions_are_nodes_by_routers_with_faults_first(saved):
     text = saved.text("sessions")
     assert "Node tor-a 192.168.100.1 tor-b 192.168.100.2" in text
-    assert f"{DEAD} Speaker not running Speaker not running {LAST} BGP up" in text
+    stopped = "BGP down the speaker is not running (CrashLoopBackOff)"
+    assert f"{DEAD} {stopped} {stopped} {LAST} BGP up" in text
     why = "the router 192.168.100.2 expects another AS than 64512"
     assert f"BGP down {SINCE} {why} {FIRST} BGP up" in text
     assert "set remote-as 64512" in text
@@ -155,7 +156,7 @@ def test_sessions_are_nodes_by_routers_with_faults_first(saved):
         (facts(isFrrK8S=True), "BGP not known frr-k8s"),
         (facts(truncated=["sessions"]), "BGP not known"),
         (facts(pod="a-former-pod", sessions=[UP]), "BGP not known"),
-        (pod("speaker", "n1", waiting="Error"), "Speaker not running"),
+        (pod("speaker", "n1", waiting="Error"), "BGP down the speaker is not running (Error)"),
     ],
 )
 def test_a_session_is_up_only_if_a_running_speaker_says_so(tmp_path, changed, cell):

@@ -1,0 +1,171 @@
+"""Reads only what each list of `ferrolb get` needs, and selects its rows."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.config import PEER_KIND, POOL_KIND
+from ferrolb.diagnostics.collect.checking import read_causes, read_programs
+from ferrolb.diagnostics.collect.source import CollectError
+from ferrolb.diagnostics.collect.spelling import did_you_mean
+from ferrolb.diagnostics.explain import Examination, ServiceCounts, Verdicts, needs_explanations
+from ferrolb.diagnostics.rows import (
+    natural,
+    node_row,
+    pool_names,
+    pool_row,
+    service_rows,
+    services_by_node,
+    session_rows,
+)
+from ferrolb.diagnostics.snapshot import Decisions
+from ferrolb.model import quote_short, text_at
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Collection, Iterable
+
+    from ferrolb.diagnostics.collect.reading import SnapshotReader
+    from ferrolb.diagnostics.rows import ServiceRow
+    from ferrolb.model import JsonObject
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Wanted:
+    """Which rows the user wants; an empty field selects all."""
+
+    names: tuple[str, ...] = ()
+    namespace: str = ""
+    pool: str = ""
+    node: str = ""
+
+
+async def _services(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
+    verdicts = await _read_verdicts(reader, wanted.namespace)
+    if not wanted.namespace and (why := reader.snapshot().unread.get("Service")):
+        hint = "; -n lists one namespace" if reader.client else ""
+        raise CollectError("notReadable", f"The answer is not known: {why}{hint}.")
+    reader.require("Service")
+    decisions = verdicts.service_counts.examination.decisions
+    snapshot = decisions.snapshot
+    rows = [*service_rows(verdicts).values()]
+    if wanted.namespace:
+        # a team's rights show neither the other Namespaces nor their Services
+        if snapshot.namespaces or not reader.client:
+            known = {*snapshot.namespaces, *(key.namespace for key in snapshot.services)}
+            _require("namespace", [wanted.namespace], known)
+        rows = [row for row in rows if row.key.namespace == wanted.namespace]
+    if wanted.names:
+        what = f"LoadBalancer Service in {wanted.namespace} named" if wanted.namespace else ""
+        known = {name for row in rows for name in _names_of(row)}
+        _require(what or "LoadBalancer Service", wanted.names, known)
+    if wanted.pool and all(row.pool != wanted.pool for row in rows):
+        reader.require(POOL_KIND)
+        _require("pool", [wanted.pool], pool_names(decisions))
+    if wanted.node and all(wanted.node not in row.nodes for row in rows):
+        reader.require("Node", *(["ServiceL2Status", "ServiceBGPStatus"] if reader.client else []))
+        _require("node", [wanted.node], snapshot.nodes)
+    return [
+        row.as_json()
+        for row in rows
+        if wanted.pool in {"", row.pool}
+        and (not wanted.node or wanted.node in row.nodes)
+        and not (wanted.names and _names_of(row).isdisjoint(wanted.names))
+    ]
+
+
+async def _sessions(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
+    await _read_installation(reader, wanted, PEER_KIND, "Node")
+    await reader.read_warnings()
+    snapshot = reader.snapshot()
+    peers = [text_at(peer, "metadata", "name") for peer in snapshot.own(PEER_KIND)]
+    _require("BGPPeer", wanted.names, peers)
+    _require("node", filter(None, [wanted.node]), snapshot.nodes)
+    return [
+        row.as_json()
+        for row in session_rows(Decisions(snapshot))
+        if wanted.node in {"", row.node} and (not wanted.names or row.peer.name in wanted.names)
+    ]
+
+
+async def _pools(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
+    await _read_installation(reader, wanted, POOL_KIND)
+    await reader.read_services()
+    await read_programs(reader)
+    examination = Examination(Decisions(reader.snapshot()))
+    names = _chosen("pool", wanted.names, pool_names(examination.decisions))
+    return [pool_row(examination, name).as_json() for name in names]
+
+
+async def _nodes(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
+    verdicts = await _read_verdicts(reader, "")
+    _require_installation(reader, wanted, "Node")
+    examination = verdicts.service_counts.examination
+    by_node = services_by_node(service_rows(verdicts).values())
+    snapshot = examination.decisions.snapshot
+    names = _chosen("node", wanted.names, sorted(snapshot.nodes, key=natural))
+    unread: JsonObject = {"services": None} if "Service" in snapshot.unread else {}
+    return [node_row(examination, name, by_node.get(name, [])).as_json() | unread for name in names]
+
+
+_LISTS: Final[dict[str, Callable[[SnapshotReader, Wanted], Awaitable[list[JsonObject]]]]] = {
+    "services": _services,
+    "sessions": _sessions,
+    "pools": _pools,
+    "nodes": _nodes,
+}
+
+
+async def ask_list(
+    reader: SnapshotReader, kind: str, wanted: Wanted
+) -> tuple[list[JsonObject], list[str]]:
+    """Return the items of `ferrolb get KIND`, and what could not be read.
+
+    Raises:
+        CollectError: there can be no list, or `wanted` names something that does not exist.
+    """
+    items = await _LISTS[kind](reader, wanted)
+    return items, sorted(set(reader.snapshot().unread.values()))
+
+
+async def _read_verdicts(reader: SnapshotReader, namespace: str) -> Verdicts:
+    """Read the Services and their nodes; the causes of faults only if any Service is examined."""
+    await asyncio.gather(reader.read_configuration(), reader.read_visible_services(namespace))
+    reader.require_installation()
+    await reader.read_announcements()
+    decisions = Decisions(reader.snapshot())
+    if needs_explanations(decisions):
+        await asyncio.gather(read_causes(reader), reader.read_endpoints())
+        await read_programs(reader)
+        decisions = Decisions(reader.snapshot())
+    return Verdicts(ServiceCounts(decisions))
+
+
+async def _read_installation(reader: SnapshotReader, wanted: Wanted, *kinds: str) -> None:
+    await reader.read_configuration()
+    _require_installation(reader, wanted, *kinds)
+
+
+def _require_installation(reader: SnapshotReader, wanted: Wanted, *kinds: str) -> None:
+    if wanted.namespace and (known := reader.snapshot().namespaces):
+        _require("namespace", [wanted.namespace], known)
+    reader.require_installation()
+    reader.require(*kinds)
+
+
+def _names_of(row: ServiceRow) -> set[str]:
+    return {row.key.name, str(row.key)}
+
+
+def _chosen[T: str](what: str, names: Collection[str], existing: list[T]) -> list[T]:
+    _require(what, names, existing)
+    return [name for name in existing if not names or name in names]
+
+
+def _require(what: str, names: Iterable[str], existing: Collection[str]) -> None:
+    """Raise `CollectError` for a name that does not exist, which must not give an empty list."""
+    for name in names:
+        if name not in existing:
+            hint = did_you_mean(name, ((each, each) for each in existing))
+            raise CollectError("notFound", f"There is no {what} {quote_short(name)}.{hint}")

@@ -1,0 +1,28 @@
+"""One row for each Service, BGP session, pool and node, for `ferrolb get` and the web page.
+
+Pure. A row abridges what `explain` says about its object, and decides nothing.
+"""
+
+from __future__ import annotations
+
+from ferrolb.diagnostics.rows.nodes import NodeRow, node_row, services_by_node
+from ferrolb.diagnostics.rows.order import address_order, natural
+from ferrolb.diagnostics.rows.pools import PoolRow, pool_answer, pool_names, pool_row
+from ferrolb.diagnostics.rows.services import ServiceRow, service_rows
+from ferrolb.diagnostics.rows.sessions import SessionRow, session_rows
+
+__all__ = [
+    "NodeRow",
+    "PoolRow",
+    "ServiceRow",
+    "SessionRow",
+    "address_order",
+    "natural",
+    "node_row",
+    "pool_answer",
+    "pool_names",
+    "pool_row",
+    "service_rows",
+    "services_by_node",
+    "session_rows",
+]

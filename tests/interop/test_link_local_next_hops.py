@@ -70,6 +70,28 @@ def test_ipv4_routes_with_an_ipv6_next_hop_have_both(world, tmp_path, kind):
     router.wait_for(4, FOUR, words=f"{NODE6} {LINK_LOCAL}" if kind is Bird else NODE6)
 
 
+@pytest.mark.parametrize("asn", variants(64513, long=[64512]))
+def test_a_link_without_a_global_address_carries_ipv6_routes(world, tmp_path, asn):
+    for host in ({}, {"at": "router"}):
+        world.run("ip", "-6", "address", "flush", "dev", "eth0", "scope", "global", **host)
+    BfdFrr(world, tmp_path).start_with(frr_neighbor("10.99.0.3", f"remote-as {asn}", "passive"))
+    connect(world, tmp_path, ROUTER, myASN=asn)
+    wait_until("the route is installed", lambda: kernels_next_hops(world) == [LINK_LOCAL])
+
+
+@pytest.mark.parametrize("kind", variants(Bird, long=[Gobgp, Openbgpd]))
+def test_routers_take_the_link_local_next_hop_alone(world, tmp_path, kind):
+    if kind.is_missing():
+        pytest.skip(f"needs {kind.package}")
+    world.run("ip", "-6", "address", "flush", "dev", "eth0", "scope", "global")
+    # BIRD needs a link-local address of its own, and the kernel's is still tentative
+    world.run("ip", "address", "add", "fe80::2/64", "dev", "eth0", "nodad", at="router")
+    router = kind(world, tmp_path)
+    router.start()
+    connect(world, tmp_path, ROUTER)
+    router.wait_for(6, SIX, words=LINK_LOCAL)
+
+
 def test_only_a_usable_address_is_sent_and_a_change_keeps_the_session(world, tmp_path):
     router = Bird(world, tmp_path)
     router.start()
@@ -93,6 +115,18 @@ def test_a_router_that_ends_the_session_over_it_gets_the_global_address_alone(wo
     router.start()
     connect(world, tmp_path, ROUTER)
     router.wait_for(6, SIX, words=NODE6)
+    router.wait_for(4, FOUR)
+    assert router.ask("show bgp neighbors json")["10.99.0.3"]["connectionsDropped"] == 1
+
+
+def test_a_router_that_refuses_the_only_next_hop_keeps_its_ipv4_routes(world, tmp_path):
+    router = Frr(world, tmp_path)
+    if "version 8." not in world.run("/usr/lib/frr/bgpd", "--version"):
+        pytest.skip("needs FRR 8, which does that without zebra")
+    world.run("ip", "-6", "address", "flush", "dev", "eth0", "scope", "global")
+    router.start()
+    node = connect(world, tmp_path, ROUTER)
+    wait_until("IPv6 is withheld", lambda: node.ask()["tor"]["versions"] == [4])
     router.wait_for(4, FOUR)
     assert router.ask("show bgp neighbors json")["10.99.0.3"]["connectionsDropped"] == 1
 

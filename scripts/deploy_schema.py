@@ -1,7 +1,7 @@
 """The schema of the chart's values.
 
-A value has the type of its default; `_SPECIAL` lists the exceptions. Pools and advertisements take
-the fields of their definitions. The values of MetalLB's earlier charts come from
+A value has the type of its default; `_SPECIAL` lists the exceptions. The listed custom resources
+take the fields of their definitions. The values of MetalLB's earlier charts come from
 `metallb-values.yaml`. MetalLB's chart ignores unknown keys, so its maps accept them here too.
 """
 
@@ -20,6 +20,8 @@ LISTED_KINDS: Final = {
     "pools": "ipaddresspools.metallb.io",
     "l2": "l2advertisements.metallb.io",
     "bgp": "bgpadvertisements.metallb.io",
+    "peers": "bgppeers.metallb.io",
+    "bfdProfiles": "bfdprofiles.metallb.io",
 }
 """The values that list custom resources, with their definitions."""
 
@@ -246,11 +248,16 @@ def _is_needed(name: str, schema: Schema) -> bool:
 
 
 def _entry(definition: str) -> Schema:
-    [version] = documents(crd_text(definition))[0]["spec"]["versions"]
+    versions = documents(crd_text(definition))[0]["spec"]["versions"]
+    [version] = (one for one in versions if one["storage"])
     spec = _fields(version["schema"]["openAPIV3Schema"]["properties"]["spec"])
     name = {"type": "string", "pattern": f"^{_NAME}$"}
     metadata = {"name": name, "labels": _STRINGS, "annotations": _STRINGS}
-    return _closed(metadata | spec["properties"], "name", *spec.get("required", ()))
+    # The template checks myASN, which an annotation can replace, and says why it takes no password.
+    if "password" in spec["properties"]:
+        spec["properties"]["password"] = {}
+    required = [field for field in spec.get("required", ()) if field != "myASN"]
+    return _closed(metadata | spec["properties"], "name", *required)
 
 
 def _fields(schema: Schema) -> Schema:

@@ -10,6 +10,10 @@ pools: [{name: "10", labels: {rack: a}, addresses: [192.0.2.0/24], autoAssign: f
 advertisements:
   l2: [{name: all}]
   bgp: [{name: routed, localPref: 4000000}]
+peers:
+  - {name: one, myASN: 4200000001, peerASN: 64513, peerAddress: 192.0.2.1, passwordSecret: {name: word}}
+  - {name: own, annotations: {ferrolb.io/my-asn-from-label: asn}, peerASN: 64513, peerAddress: 192.0.2.2}
+bfdProfiles: [{name: fast, receiveInterval: 100}]
 crds: {validationFailurePolicy: Fail}
 controller:
   revisionHistoryLimit: 0

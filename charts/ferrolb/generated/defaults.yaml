@@ -19,6 +19,8 @@ pools: []
 advertisements:
   l2: []
   bgp: []
+peers: []
+bfdProfiles: []
 crds:
   enabled: true
   preinstall: false

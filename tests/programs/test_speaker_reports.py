@@ -248,13 +248,14 @@ async def test_bgp_sessions_and_routes():
         annotated(ROUTES, "med", "7"),
         annotated(ROUTES, "as-path-prepend", "1"),
     )
-    async with transcribed("bgp", ONE_SPEAKER, {LAYER2: None}, NO_PROBES) as story:
+    ipv4_only = link("n1", "eth0", has_link_local=False)
+    async with transcribed("bgp", ONE_SPEAKER, {LAYER2: None}, NO_PROBES, ipv4_only) as story:
         await story.skip()
         await story.step(
             "a peer", {PEER: BGP[PEER]}, attributes, spec(PEER, dualStackAddressFamily=True)
         )
         await story.step("IPv6 without a next hop", DUAL_STACK, for_s=WARNING_S)
-        await story.step("a next hop", WITH_IPV6)
+        await story.step("a next hop", WITH_IPV6, link("n1", "eth0", has_link_local=True))
         story.ask_bgp_status("n1")
         await story.step("no local Pod", LOCAL, pods("n2"))
         await story.step(

@@ -8,6 +8,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Final, NamedTuple, override
 
 from ferrolb.model.extent import NO_EXTENT, Extent
+from ferrolb.model.selector import LabelSelector, Operator, Requirement
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -15,10 +16,12 @@ if TYPE_CHECKING:
 
     from ferrolb.model.address import IPAddress, IPNetwork
     from ferrolb.model.names import PoolName
-    from ferrolb.model.selector import LabelSelector
 
 BGP_PORT: Final = 179
 """The TCP port of BGP (RFC 4271 section 8.2.1)."""
+
+MAX_ASN: Final = 2**32 - 1
+"""The largest AS number (RFC 6793)."""
 
 _MAX_16: Final = 2**16 - 1
 
@@ -61,6 +64,8 @@ class BgpPeer:
 
     name: str
     my_asn: int
+    my_asn_label: str = ""
+    """The key of the Node label whose value replaces `my_asn` on each node."""
     peer_asn: int | DynamicAsn
     local_asn: int | None = None
     """The AS number to present to this router instead of `my_asn`."""
@@ -69,6 +74,8 @@ class BgpPeer:
     interface: str = ""
     port: int = BGP_PORT
     source_address: IPAddress | None = None
+    source_from: IPNetwork | str = ""
+    """The CIDR or interface in which each node finds its `source_address`."""
     hold_time_s: float | None = None
     """The proposed hold time. For all three timers, None means the default."""
     keepalive_time_s: float | None = None
@@ -119,6 +126,37 @@ class BgpPeer:
         """Whether the session is eBGP, whether or not frr-k8s gets `local_asn`."""
         return not self.is_internal and self.peer_asn != self.my_asn
 
+    @property
+    def has_node_values(self) -> bool:
+        """Whether each node has its own AS number or source address."""
+        return bool(self.my_asn_label or self.source_from)
+
+    @property
+    def selectors(self) -> tuple[LabelSelector, ...]:
+        """`node_selectors`, narrowed to the nodes that have the label with their AS number."""
+        if not self.my_asn_label:
+            return self.node_selectors
+        has_label = Requirement(self.my_asn_label, Operator.EXISTS)
+        written = self.node_selectors or (LabelSelector(),)
+        return tuple(LabelSelector((*one.requirements, has_label)) for one in written)
+
+    def asn_at(self, labels: Mapping[str, str]) -> int | None:
+        """Return the AS number of a node with these labels; None if its label has none."""
+        if not self.my_asn_label:
+            return self.my_asn
+        text = labels.get(self.my_asn_label, "")
+        is_number = text.isascii() and text.isdigit() and len(text) <= len(str(MAX_ASN))
+        return int(text) if is_number and 0 < int(text) <= MAX_ASN else None
+
+    def with_asn(self, asn: int) -> BgpPeer:
+        """Return the peer for a node in this AS. In the router's AS, `ebgpMultiHop` is void."""
+        is_multihop = self.is_ebgp_multihop and asn != self.peer_asn
+        return replace(self, my_asn=asn, is_ebgp_multihop=is_multihop)
+
+    def as_session(self) -> BgpPeer:
+        """Return one node's peer without the fields whose change leaves its session alone."""
+        return replace(self, node_selectors=(), my_asn_label="", source_from="")
+
     def is_twin_of(self, other: BgpPeer) -> bool:
         """Return whether two BGPPeers differ in nothing but their names."""
         return replace(self, name=other.name) == other
@@ -131,7 +169,38 @@ class BgpPeer:
 
     def is_at(self, labels: Mapping[str, str]) -> bool:
         """Return whether a node with these labels talks to the router."""
-        return selects_node(self.node_selectors, labels)
+        has_label = not self.my_asn_label or self.my_asn_label in labels
+        return has_label and selects_node(self.node_selectors, labels)
+
+
+class PeerFaultKind(StrEnum):
+    """Why a node does not find its own AS number or source address."""
+
+    NO_LABEL = "noLabel"
+    BAD_LABEL = "badLabel"
+    NO_ADDRESS = "noAddress"
+    SEVERAL_ADDRESSES = "severalAddresses"
+
+
+@dataclass(frozen=True, slots=True)
+class PeerFault:
+    """A BGPPeer asks a node for its own AS number or source address, and the node finds none."""
+
+    peer: BgpPeer
+    kind: PeerFaultKind
+    text: str
+    """What is wrong, as the rest of a sentence that begins with the node."""
+    fix: str
+    kept: BgpPeer | None = None
+    """The peer with the earlier values, if the node keeps its session."""
+
+    @property
+    def kept_values(self) -> str:
+        """Those earlier values in words; empty without a session."""
+        if self.kept is None:
+            return ""
+        source = self.kept.source_address
+        return f"AS {self.kept.my_asn}" + (f" and the source address {source}" if source else "")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

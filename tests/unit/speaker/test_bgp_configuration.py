@@ -10,7 +10,9 @@ from tests.support.routing import peer_object
 
 from ferrolb.decisions.config import BgpConfig
 from ferrolb.platform.kube import ObjectKey, decode_raw
+from ferrolb.platform.net import InterfaceMonitor
 from ferrolb.speaker.bgp.configuration import BgpConfiguration
+from ferrolb.speaker.bgp.own_values import OwnValues
 from ferrolb.speaker.options import SpeakerOptions
 from ferrolb.speaker.watches import Watches
 
@@ -24,8 +26,11 @@ class Speaker:
         self.watches = Watches()
         self.config = BgpConfig()
         self._version = 0
+        options = SpeakerOptions(namespace=NAMESPACE, node_name=A, bgp_type=bgp_type)
+        monitor = InterfaceMonitor(lambda _: None)
         self._configuration = BgpConfiguration(
-            options=SpeakerOptions(namespace=NAMESPACE, node_name=A, bgp_type=bgp_type),
+            options=options,
+            own_values=OwnValues(options, self.watches, monitor, is_down=lambda _: False),
             watches=self.watches,
             put_in_force=self._put_in_force,
         )

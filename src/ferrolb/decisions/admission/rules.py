@@ -35,6 +35,7 @@ from ferrolb.decisions.config import (
     read_peer,
     read_reply_via,
     twin_remark,
+    unused_label,
 )
 from ferrolb.model import Json, JsonObject, object_at, quote
 
@@ -108,6 +109,7 @@ def _check_peer(new: Json, existing: Existing) -> Decision:
         nodes = [label_map(raw) for raw in existing.get(NODE_KIND, ())]
         found = conflicting_peer(peer, others, nodes)
         issues = [] if found is None else [found]
+        remarks += unused_label(peer, nodes)
         remarks += [twin_remark(other) for other in others if peer.is_twin_of(other)][:1]
     warnings = [f"{remark.path}: {remark.message}" for remark in remarks if not issues]
     if _spec(new).get("disableMP") is True:

@@ -33,7 +33,7 @@ def parse_entry(text: str) -> AddressEntry | BadEntry:
     """Parse `10.0.0.0/24` (host bits are dropped) or `10.0.0.1 - 10.0.0.9`."""
     if "-" in text:
         return _parse_range(text)
-    prefix = _parse_prefix(text)
+    prefix = parse_prefix(text)
     if prefix is None:
         return BadEntry(f"invalid CIDR {quote(text)}")
     return AddressEntry(text=text, prefixes=(prefix,))
@@ -71,7 +71,8 @@ def _parse_range(text: str) -> AddressEntry | BadEntry:
     return AddressEntry(text=text, prefixes=summarize_range(start, end))
 
 
-def _parse_prefix(text: str) -> IPNetwork | None:
+def parse_prefix(text: str) -> IPNetwork | None:
+    """Parse a CIDR, which may have host bits; return None if it is none."""
     address_text, _, length_text = text.partition("/")
     address = parse_address(address_text)
     if isinstance(address, BadAddress) or not (length_text.isascii() and length_text.isdigit()):

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.failback import FAILBACK
 from ferrolb.decisions.config.path_annotations import MED, PREPEND
+from ferrolb.decisions.config.peer_annotations import ASN_FROM_LABEL, SOURCE_FROM
 from ferrolb.decisions.config.placement import NODES, PLACEMENT
 from ferrolb.decisions.config.pool_rules import rule_path
 from ferrolb.decisions.config.reply_annotations import ANSWER_PING, REPLY_VIA
@@ -31,6 +32,7 @@ ANNOTATED_KINDS: Final[Mapping[str, str]] = {
     **dict.fromkeys(PoolRule, "IPAddressPool"),
     **dict.fromkeys((FAILBACK, PLACEMENT, NODES, REPLY_VIA), "L2Advertisement"),
     **dict.fromkeys((MED, PREPEND), "BGPAdvertisement"),
+    **dict.fromkeys((ASN_FROM_LABEL, SOURCE_FROM), "BGPPeer"),
     ANSWER_PING: "L2Advertisement or BGPAdvertisement",
     MAINTENANCE_ANNOTATION: "Node",
 }

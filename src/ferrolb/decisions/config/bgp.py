@@ -22,6 +22,7 @@ from ferrolb.model import (
     BgpPeer,
     Json,
     ObjectRef,
+    PeerFault,
     PoolName,
     label_keys,
 )
@@ -60,14 +61,16 @@ class BgpConfig:
     errors: tuple[ConfigError, ...] = ()
     without_password: tuple[tuple[BgpPeer, str], ...] = ()
     """This node's peers that are not in force because of their Secret, each with the error."""
+    faults: tuple[PeerFault, ...] = field(default=(), compare=False)
+    """Why this node does not find its own values for some peers; set by `with_node_values`."""
     accepted: AcceptedBgp = field(default_factory=AcceptedBgp, compare=False, repr=False)
     """The last valid version of each object; pass it to the next parse."""
 
     @property
     def node_labels(self) -> frozenset[str]:
-        """The label keys in the node selectors of all BGPPeers and BGPAdvertisements."""
+        """The label keys that any BGPPeer or BGPAdvertisement reads of a node."""
         of_routes = (version.node_selectors for version in self.accepted.advertisements.values())
-        of_peers = (peer.node_selectors for peer in (*self.peers, *self.other_peers))
+        of_peers = (peer.selectors for peer in (*self.peers, *self.accepted.peers.values()))
         return label_keys(chain(*of_routes, *of_peers))
 
     def advertisements_of(self, pool: PoolName) -> tuple[BgpAdvertisement, ...]:

@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.config.frr_neighbors import frr_endpoints
 from ferrolb.decisions.config.path_annotations import MED, PREPEND
 from ferrolb.decisions.config.reading import object_name
-from ferrolb.decisions.config.state import Condition, ConditionReason
+from ferrolb.decisions.config.state import Condition, ConditionReason, listing_condition
 from ferrolb.model import join_some, object_at
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
-    from ferrolb.model import BgpAdvertisement, BgpPeer, Json
+    from ferrolb.model import BgpAdvertisement, BgpPeer, Json, PeerFault
 
 BGP_CONDITION: Final = "ferrolb.io/bgpServed"
 """The type of the ConfigurationState condition that says whether a node serves BGP as configured.
@@ -124,6 +124,23 @@ def frr_k8s_condition(
     if not knows_state:
         message += "; whether it could is not known: there is no FRRNodeState that may be read"
     return _condition(lines, ConditionReason.FRR_K8S, message)
+
+
+def with_peer_faults(
+    condition: Condition | None, node: str, faults: Sequence[PeerFault]
+) -> Condition | None:
+    """Return the `bgpServed` condition with a line for each value that the node does not find."""
+    if not faults:
+        return condition
+    lines = [
+        f"BGPPeer {fault.peer.name}: node {node} {fault.text}, so it "
+        + (f"keeps {fault.kept_values}" if fault.kept else "has no session")
+        + f"; {fault.fix}"
+        for fault in faults
+    ]
+    if condition is None or condition.is_true:
+        return listing_condition(BGP_CONDITION, ConditionReason.NODE_VALUE_MISSING, lines)
+    return listing_condition(BGP_CONDITION, condition.reason, [condition.message, *lines])
 
 
 def _only_internal(

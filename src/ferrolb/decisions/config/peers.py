@@ -11,10 +11,12 @@ from ferrolb.decisions.config.diagnosis import explain_address
 from ferrolb.decisions.config.durations import SECOND, format_duration, parse_duration
 from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.names import explain_name
+from ferrolb.decisions.config.peer_annotations import read_asn_label, read_source_from
 from ferrolb.decisions.config.reading import Reader, object_name
 from ferrolb.decisions.config.selectors import parse_selectors
 from ferrolb.model import (
     BGP_PORT,
+    MAX_ASN,
     BadAddress,
     BgpPeer,
     DynamicAsn,
@@ -33,7 +35,6 @@ if TYPE_CHECKING:
 PEER_KIND: Final = "BGPPeer"
 DUAL_STACK_FIELD: Final = "dualStackAddressFamily"
 
-_MAX_ASN: Final = 2**32 - 1
 _MAX_PORT: Final = 2**16 - 1
 _MIN_HOLD_S: Final = 3
 """RFC 4271 section 4.2: a hold time is 0 or at least this."""
@@ -51,7 +52,8 @@ def read_peer(raw: Json) -> tuple[BgpPeer, list[Issue]]:
     reader = Reader()
     spec = reader.mapping(reader.mapping(raw, "").get("spec"), "spec")
     name = object_name(raw)[1]
-    my_asn, peer_asn, local_asn = _asns(spec, reader)
+    label = read_asn_label(raw, reader)
+    my_asn, peer_asn, local_asn = _asns(spec, reader, has_label=bool(label))
     interface = _interface(spec, reader)
     timers = _timers(spec, reader)
     address = _address(spec, "peerAddress", "invalid BGPPeer address", reader)
@@ -65,12 +67,14 @@ def read_peer(raw: Json) -> tuple[BgpPeer, list[Issue]]:
     peer = BgpPeer(
         name=name,
         my_asn=my_asn,
+        my_asn_label=label,
         peer_asn=peer_asn,
         local_asn=local_asn,
         address=address,
         interface=interface,
         port=reader.number(spec, "peerPort", (1, _MAX_PORT)) or BGP_PORT,
         source_address=source,
+        source_from=read_source_from(raw, address, reader),
         hold_time_s=None if timers.hold is None else timers.hold / SECOND,
         keepalive_time_s=None if timers.keepalive is None else timers.keepalive / SECOND,
         connect_time_s=None if timers.connect is None else timers.connect / SECOND,
@@ -183,12 +187,16 @@ def _share_node(peer: BgpPeer, other: BgpPeer, nodes: list[Mapping[str, str]]) -
     return not nodes or any(peer.is_at(labels) and other.is_at(labels) for labels in nodes)
 
 
-def _asns(spec: JsonObject, reader: Reader) -> tuple[int, int | DynamicAsn, int | None]:
-    mine = reader.number(spec, "myASN", (0, _MAX_ASN)) or 0
-    theirs = reader.number(spec, "peerASN", (0, _MAX_ASN)) or 0
-    local = reader.number(spec, "localASN", (1, _MAX_ASN))
+def _asns(
+    spec: JsonObject, reader: Reader, *, has_label: bool
+) -> tuple[int, int | DynamicAsn, int | None]:
+    mine = reader.number(spec, "myASN", (0, MAX_ASN)) or 0
+    theirs = reader.number(spec, "peerASN", (0, MAX_ASN)) or 0
+    local = reader.number(spec, "localASN", (1, MAX_ASN))
     text = reader.text(spec.get("dynamicASN"), "spec.dynamicASN")
-    if not mine:
+    if has_label:
+        mine = 0  # the schema requires the field, but no node uses it
+    elif not mine:
         reader.report("spec.myASN", "missing local ASN")
     if not theirs and not text:
         reader.report("spec.peerASN", "missing peer ASN and dynamicASN")

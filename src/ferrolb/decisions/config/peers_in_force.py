@@ -25,7 +25,7 @@ from ferrolb.decisions.config.reading import creation_time, object_name
 from ferrolb.model import ObjectRef
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ferrolb.decisions.config.bgp_objects import AcceptedBgp, BgpObjects
     from ferrolb.decisions.config.references import LabelIndex
@@ -69,7 +69,7 @@ def peers_in_force(objects: BgpObjects, accepted: AcceptedBgp) -> PeersInForce:
         candidates.append(Candidate(ref=ref, draft=peer, issues=issues, created=created))
     found = resolve_conflicts(candidates, before, lambda: _Ledger(nodes, is_frr=objects.is_frr))
     peers = found.in_force
-    here = {ref for ref, peer in peers.items() if nodes.select(peer.node_selectors)}
+    here = {ref for ref, peer in peers.items() if nodes.select(peer.selectors)}
     errors = (
         error
         for candidate, issues in zip(candidates, found.issues, strict=True)
@@ -90,7 +90,7 @@ def peers_in_force(objects: BgpObjects, accepted: AcceptedBgp) -> PeersInForce:
         stand_ins={
             peer.name: sessions[peer.endpoint]
             for peer in rejected
-            if peer.endpoint in sessions and nodes.select(peer.node_selectors)
+            if peer.endpoint in sessions and nodes.select(peer.selectors)
         },
         errors=(*errors, *profile_errors),
     )
@@ -150,26 +150,35 @@ class _Ledger:
     def conflicts(self, draft: BgpPeer) -> list[Issue]:
         """Return what is wrong if a node would talk twice to one router, or FRR cannot do it."""
         endpoint = draft.endpoint
-        for node in sorted(self._nodes.select(draft.node_selectors)):
+        for node in sorted(self._nodes.select(draft.selectors)):
             sessions = self._sessions.get(node, {})
             found = None
             if endpoint in sessions:
                 found = conflicting_peer(draft, [sessions[endpoint]], ())
             elif self._is_frr:
-                found = contradicting_peer(draft, sessions.values(), ())
+                found = self._contradiction(draft, sessions.values(), self._nodes.labels[node])
             if found:
                 return [found]
         return []
+
+    @staticmethod
+    def _contradiction(
+        draft: BgpPeer, others: Iterable[BgpPeer], labels: Mapping[str, str]
+    ) -> Issue | None:
+        """Compare the peers with the node's own AS number, leaving out those that find none."""
+        own = draft.asn_at(labels)
+        known = [other.with_asn(asn) for other in others if (asn := other.asn_at(labels))]
+        return contradicting_peer(draft.with_asn(own), known, ()) if own else None
 
     def add(self, draft: BgpPeer, place: int) -> None:
         """Record a BGPPeer as accepted, for later conflict checks; `place` is ignored."""
         del place
         endpoint = draft.endpoint
-        for node in self._nodes.select(draft.node_selectors):
+        for node in self._nodes.select(draft.selectors):
             self._sessions.setdefault(node, {}).setdefault(endpoint, draft)
 
     def covers(self, draft: BgpPeer) -> bool:
         """Return whether each of this peer's nodes already has a session with its router."""
-        nodes = self._nodes.select(draft.node_selectors)
+        nodes = self._nodes.select(draft.selectors)
         endpoint = draft.endpoint
         return all(endpoint in self._sessions.get(node, ()) for node in nodes)

@@ -32,7 +32,7 @@ class LabelIndex[Name: str]:
     def __init__(self, kind: str, labels: Mapping[Name, Mapping[str, str]]) -> None:
         self.names = frozenset(labels)
         self._kind = kind
-        self._labels = labels
+        self.labels = labels
         self.used_keys: set[str] = set()
         """The label keys of all selectors that were passed to `select`."""
 
@@ -45,7 +45,7 @@ class LabelIndex[Name: str]:
             name
             for selector in selectors
             for name in self._candidates(selector)
-            if selector.matches(self._labels[name])
+            if selector.matches(self.labels[name])
         )
 
     def unmatched(self, selectors: Sequence[LabelSelector], field: str) -> list[Issue]:
@@ -71,7 +71,7 @@ class LabelIndex[Name: str]:
     def _by_label(self) -> Mapping[str, Mapping[str, Sequence[Name]]]:
         """The objects by key and value. One pass serves all selectors, whatever their keys."""
         found: dict[str, dict[str, list[Name]]] = {}
-        for name, own in self._labels.items():
+        for name, own in self.labels.items():
             for key, value in own.items():
                 found.setdefault(key, {}).setdefault(value, []).append(name)
         return found

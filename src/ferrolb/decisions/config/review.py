@@ -21,6 +21,7 @@ from ferrolb.decisions.config.bgp_objects import AcceptedBgp
 from ferrolb.decisions.config.errors import ConfigError, ConfigRemark, Issue, errors_of, remarks_of
 from ferrolb.decisions.config.failback import read_failback
 from ferrolb.decisions.config.path_annotations import own_annotations, read_path_annotations
+from ferrolb.decisions.config.peer_annotations import unused_label
 from ferrolb.decisions.config.peers import (
     PEER_KIND,
     conflicting_peer,
@@ -183,11 +184,14 @@ class _Reviewer:
                 self._peer_nodes[peer.name] = nodes
             if profiles is not None:
                 issues += missing_profile(peer, profile_names)
+            if peer.my_asn_label:
+                nodes &= self._nodes.select(peer.selectors)
             taken = sessions.setdefault(peer.endpoint, {})
             others_here = [taken[node] for node in sorted(nodes) if node in taken]
             if not issues and (conflict := conflicting_peer(peer, others_here, ())):
                 issues.append(replace(conflict, transient=True))
             remarks = self._node_remarks(peer) + peer_remarks(peer)
+            remarks += unused_label(peer, self._node_labels.values())
             if not issues and others_here:
                 self._twins[peer.name] = others_here[0].name
                 remarks.append(twin_remark(others_here[0]))

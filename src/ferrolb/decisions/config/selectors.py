@@ -150,10 +150,15 @@ def _expression_issues(expression: _Expression, path: str) -> list[Issue]:
     return issues
 
 
-def _key_issues(key: str, path: str) -> list[Issue]:
+def is_label_key(key: str) -> bool:
+    """Return whether Kubernetes accepts this key for a label."""
     domain, slash, name = key.rpartition("/")
     is_domain_good = not slash or (len(domain) <= _MAX_DOMAIN and _DOMAIN.fullmatch(domain))
-    if is_domain_good and len(name) <= _MAX_NAME and _NAME.fullmatch(name):
+    return bool(is_domain_good and len(name) <= _MAX_NAME and _NAME.fullmatch(name))
+
+
+def _key_issues(key: str, path: str) -> list[Issue]:
+    if is_label_key(key):
         return []
     return [Issue(path, f"key: Invalid value: {quote(key)}: must be a qualified label name")]
 

@@ -19,6 +19,9 @@ SEVERAL_ADDRESSES: Final = "severalAddresses"
 Speakers list their features in `NodeFacts.features`.
 """
 
+PEER_VALUES: Final = "peerValues"
+"""The feature of taking a BGPPeer's AS number and source address from the node."""
+
 _STATE_PREFIX: Final = "speaker-"
 
 

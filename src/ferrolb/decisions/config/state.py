@@ -78,6 +78,7 @@ class ConditionReason(StrEnum):
     MISSING_DEFINITIONS = "MissingDefinitions"
     REMARKS = "Remarks"
     BGP_NOT_SERVED = "BGPNotServed"
+    NODE_VALUE_MISSING = "NodeValueMissing"
     FRR_K8S = "FRRK8s"
     NATIVE_BGP = "NativeBGP"
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config import (
     ANSWER_PING,
+    ASN_FROM_LABEL,
     FAILBACK,
     MED,
     NODES,
@@ -14,6 +15,7 @@ from ferrolb.decisions.config import (
     PREPEND,
     REPLY_VIA,
     SECOND,
+    SOURCE_FROM,
     format_duration,
 )
 from ferrolb.model import DynamicAsn
@@ -142,6 +144,11 @@ def peer_spec(peer: BgpPeer) -> JsonObject:
         dualStackAddressFamily=peer.is_dual_stack,
         disableMP=peer.is_mp_disabled,
     )
+
+
+def peer_annotations(peer: BgpPeer) -> JsonObject:
+    """Return the annotations of a BGPPeer."""
+    return given(**{ASN_FROM_LABEL: peer.my_asn_label, SOURCE_FROM: str(peer.source_from)})
 
 
 def profile_spec(profile: BfdProfile) -> JsonObject:

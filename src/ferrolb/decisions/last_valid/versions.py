@@ -136,6 +136,7 @@ class Accepted:
             profile = profiles.get(ObjectRef(BFD_PROFILE_KIND, ref.namespace, peer.bfd_profile))
             return specs.given(
                 spec=specs.peer_spec(peer),
+                annotations=specs.peer_annotations(peer),
                 profile=specs.profile_spec(profile) if profile else None,
                 isAuthenticated=True if peer.password and not peer.password_secret else None,
             )

@@ -14,6 +14,7 @@ from ferrolb.decisions.config import (
     frr_k8s_condition,
     names_password,
     native_condition,
+    with_peer_faults,
 )
 from ferrolb.model import text_at
 from ferrolb.platform.clock import Timer
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.config import BgpConfig, Condition, ConfigError, PoolConfig
     from ferrolb.model import BgpPeer, Json
+    from ferrolb.speaker.bgp.own_values import OwnValues
     from ferrolb.speaker.options import SpeakerOptions
     from ferrolb.speaker.watches import Watches
 
@@ -32,11 +34,12 @@ if TYPE_CHECKING:
 class BgpConfiguration:
     """Loads the BGP configuration that selects this node, and reports its problems."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - three have a default
         self,
         *,
         options: SpeakerOptions,
         watches: Watches,
+        own_values: OwnValues,
         put_in_force: Callable[[BgpConfig], None],
         faults: Callable[[], Sequence[str]] = tuple,
         reload: Callable[[], None] = lambda: None,
@@ -49,6 +52,7 @@ class BgpConfiguration:
         """
         self._options = options
         self._watches = watches
+        self._own_values = own_values
         self._put_in_force = put_in_force
         self.accepted = AcceptedBgp()
         """The last valid version of each BGP object."""
@@ -62,7 +66,7 @@ class BgpConfiguration:
         self._bfd_faults: Mapping[str, str] = {}
         self._without_restart: frozenset[str] = frozenset()
         self.node_labels: frozenset[str] = frozenset()
-        """The Node label keys in the node selectors of the current BGP configuration."""
+        """The Node label keys that the current BGP configuration reads."""
         self.remark = ""
         """A note that `ferrolb bgp` prints; empty if there is none.
 
@@ -84,6 +88,7 @@ class BgpConfiguration:
             secrets=self._secrets(),
             names_secrets=self._options.names_secrets,
         )
+        config = self._own_values.complete(config, pools.pools)
         self.accepted = config.accepted
         self._peers = config.peers
         self.node_labels = config.node_labels
@@ -140,6 +145,7 @@ class BgpConfiguration:
                 bfd_faults=self._bfd_faults,
                 without_restart=self._without_restart,
             )
+        condition = with_peer_faults(condition, self._options.node_name, self._own_values.faults)
         message = "" if condition is None or condition.is_true else condition.message
         self.remark = condition.message if condition and self._options.is_frr_k8s else message
         if message not in {"", self._said}:

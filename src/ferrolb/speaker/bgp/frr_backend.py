@@ -117,6 +117,9 @@ class FrrBackend:
         sources = frozenset(
             ip for interface in interfaces for ip in interface.addresses if ip in wanted
         )
+        # without the node's own address, FRR would connect from one that the router does not expect
+        own = (peer.source_address for peer in self._config.peers if peer.source_from)
+        sources = sources.union(filter(None, own))
         if sources != self._sources:
             self._sources = sources
             self._frr.reconsider()

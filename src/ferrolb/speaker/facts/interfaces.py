@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import IPVS_INTERFACE
-from ferrolb.decisions.config import MAX_FACTS, InterfaceFacts, RoutingFacts
+from ferrolb.decisions.config import MAX_FACTS, AddressFacts, InterfaceFacts, RoutingFacts
 from ferrolb.platform.net import (
     REPLY_TABLES,
     answers_for_other_interfaces,
@@ -18,9 +18,10 @@ from ferrolb.platform.net import (
     policy_routed_interfaces,
     read_rp_filter,
 )
+from ferrolb.speaker.bgp.addresses import source_candidates
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping
 
     from ferrolb.platform.net import KernelInterface
     from ferrolb.speaker.interfaces.component import Interfaces
@@ -43,6 +44,7 @@ class InterfaceSettings:
     filtering_interfaces: tuple[str, ...] = ()
     interfaces_without_ndp: tuple[str, ...] = ()
     addresses: tuple[str, ...] = ()
+    interface_addresses: tuple[AddressFacts, ...] = ()
     routing: tuple[RoutingFacts, ...] = ()
     has_ipvs: bool = False
     lacks_strict_arp: bool = False
@@ -75,27 +77,18 @@ def read_interface_settings(interfaces: Interfaces, named: Collection[str]) -> I
         if all(ip.version != 4 for ip in interface.addresses) and read_rp_filter(interface.name)
     )
     without_ndp = (_name(interface) for interface in usable if interface.link_local is None)
+    sources = source_candidates(interfaces.of_node)
+    addresses = sorted({source.address for source in sources})
     return InterfaceSettings(
         filtering_interfaces=tuple(sorted(filtering)),
         interfaces_without_ndp=tuple(sorted(without_ndp)),
-        addresses=_own_addresses(interfaces.of_node.values()),
+        addresses=tuple(addresses) if len(addresses) <= _MAX_ADDRESSES else (),
+        interface_addresses=sources,
         interfaces=tuple(_facts_of(interface, interfaces) for interface in shown),
         routing=tuple(_routing_facts(interfaces.by_index)),
         has_ipvs=has_ipvs,
         lacks_strict_arp=has_ipvs and any(map(answers_for_other_interfaces, announcing)),
     )
-
-
-def _own_addresses(interfaces: Iterable[KernelInterface]) -> tuple[str, ...]:
-    """Return the addresses that a BGPPeer can have as `sourceAddress`."""
-    found = {
-        ip
-        for interface in interfaces
-        if interface.name != IPVS_INTERFACE
-        for ip in interface.addresses
-        if not (ip.is_link_local or ip.is_loopback)
-    }
-    return tuple(sorted(map(str, found))) if len(found) <= _MAX_ADDRESSES else ()
 
 
 def _routing_facts(shown: Mapping[int, KernelInterface]) -> Iterator[RoutingFacts]:

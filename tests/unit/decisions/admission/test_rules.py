@@ -191,6 +191,44 @@ def test_two_peers_of_one_address_are_refused_where_a_node_has_both() -> None:
     assert "peer 192.0.2.1 already exists" in refusal(everywhere, peer("a", "n1"), *nodes)
 
 
+def annotated_peer(name, value, **fields):
+    peer = made("BGPPeer", **PEER | fields)
+    peer["metadata"]["annotations"] = {f"ferrolb.io/{name}": value}
+    return peer
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "fields", "cause"),
+    [
+        *(
+            ("source-address-from", value, {}, "write one CIDR")
+            for value in ("", "10.0.0.0/33", "10.0.0.1", "fd00::1", "lo,eth0", "a" * 16)
+        ),
+        ("source-address-from", "fd00::/64", {}, "needs a CIDR of IPv4"),
+        ("source-address-from", "lo", {"sourceAddress": "10.0.0.1"}, "contradicts sourceAddress"),
+        ("source-address-from", "lo", {"peerAddress": "", "interface": "eth0"}, "unnumbered"),
+        *(
+            ("my-asn-from-label", value, {}, "write the key of a Node label")
+            for value in ("", "asn=65001", "a/b/c", "65001")
+        ),
+    ],
+)
+def test_a_malformed_annotation_of_a_peer_is_refused(name, value, fields, cause):
+    text = refusal(annotated_peer(name, value, **fields))
+    assert f'invalid ferrolb.io/{name} "{value}"' in text
+    assert cause in text
+
+
+def test_a_label_that_no_node_has_is_named_in_a_warning():
+    node = made("Node", "n1")
+    node["metadata"]["labels"] = {"example.com/asn": "65001"}
+    right = annotated_peer("my-asn-from-label", "example.com/asn", myASN=0)
+    assert is_allowed(right, node)
+    assert warning(right, node) == ""
+    mistyped = annotated_peer("my-asn-from-label", "example.com/ans")
+    assert 'did you mean "example.com/asn"?' in warning(mistyped, node)
+
+
 @pytest.mark.rule("S-106")
 def test_what_may_still_arrive_denies_nothing() -> None:
     peer = made("BGPPeer", **PEER, bfdProfile="later", passwordSecret={"name": "later"})

@@ -230,6 +230,7 @@ def test_a_secret_without_revisions_restores_but_replaces_nothing(revisions):
 
 
 def test_every_parsed_field_is_restored():
+    own = {"ferrolb.io/my-asn-from-label": "asn", "ferrolb.io/source-address-from": "10.8.0.0/24"}
     one = [match(rack="1"), {"matchExpressions": [{"key": "a", "operator": "Exists"}]}]
     selecting = {"ipAddressPools": ["p"], "ipAddressPoolSelectors": one, "nodeSelectors": one}
     switches = ("enableGracefulRestart", "ebgpMultiHop", "dualStackAddressFamily", "disableMP")
@@ -294,6 +295,7 @@ def test_every_parsed_field_is_restored():
         peer(
             "a", localASN=3, peerPort=180, sourceAddress="10.9.0.2", routerID="1.1.1.1", vrf="red"
         ),
+        peer("d", peerAddress="10.9.0.4", annotations=own),
         peer("b", holdTime="10s", connectTime="1m30s", bfdProfile="fast", nodeSelectors=one),
         peer(
             "c",

@@ -4,11 +4,17 @@ import asyncio
 
 import pytest
 from tests.fakes.memory_api import merge
-from tests.programs.cluster import bare, run_programs
+from tests.programs.cluster import SPEAKERS, bare, run_programs, running
 from tests.programs.manifests import served
 from tests.programs.night import NODES, Output, now, watched_night
 from tests.programs.objects import (
+    BGP,
+    FAILBACK,
+    MAINTENANCE,
+    PEER,
     flags,
+    link,
+    spec,
 )
 from tests.programs.places import observe
 from tests.support.cluster import advertisement, pool
@@ -105,3 +111,38 @@ def test_each_service_is_told_why_it_has_moved(monkeypatch, tmp_path):
         moments.add(answer["change"]["at"])
         assert any("no answer for 3." in cause["text"] for cause in answer["causes"]), answer
     assert len(moments) <= 2, "each successor has announced at one moment, whenever its passes came"
+
+
+def test_a_backup_route_is_told_from_an_ordinary_one(tmp_path):
+    async def restart_the_only_working_speaker():
+        graceful = spec(PEER, enableGracefulRestart=True)
+        async with running(SPEAKERS, BGP, graceful, MAINTENANCE, for_s=APART_S) as cluster:
+            await cluster.stop("n2")
+            moment = now()
+            await asyncio.sleep(APART_S * 2)
+            return moment
+
+    output = Output()
+    moment = run_programs(restart_the_only_working_speaker())
+    output.save(tmp_path)
+    answer = ask("default/web", "--from", tmp_path, "--at", f"{moment:%H:%M} UTC")
+    codes = ("backupRoute", "advertised")
+    on_n1 = [each for each in answer["changes"] if each["node"] == "n1" and each["code"] in codes]
+    assert [change["code"] for change in on_n1[-2:]] == [*codes]
+    assert 'as a backup route to BGPPeer "r" on n1, because the route of n2' in on_n1[-2]["text"]
+
+
+def test_a_repaired_cable_is_not_taken_for_a_returning_speaker(tmp_path):
+    async def pull_and_repair():
+        async with running(SPEAKERS, FAILBACK, for_s=APART_S) as cluster:
+            for has_carrier in (False, True):
+                moment = now()
+                cluster.change(link("n1", "eth0", has_carrier=has_carrier))
+                await asyncio.sleep(APART_S)
+            return moment
+
+    output = Output()
+    moment = run_programs(pull_and_repair())
+    output.save(tmp_path)
+    answer = ask("default/web", "--from", tmp_path, "--at", f"{moment:%H:%M} UTC")
+    assert "moved from n2 to n1, because n1 answered again" in answer["verdict"]

@@ -29,6 +29,7 @@ from ferrolb.model import OTHER_PODS_ANNOTATION, ServiceKey
 
 SERVICES = [f"s{number}" for number in range(6)]
 CHANGES = 3
+REPORTED_S = 5
 OBSERVED = {
     "nodes": "Node",
     "services": "Service",
@@ -182,3 +183,79 @@ async def compare(seed, folder):
 @pytest.mark.parametrize("seed", sorted({*range(amount(7, long=100)), 14, 45, 55}))
 def test_commands_and_observer_name_the_nodes_that_the_speakers_elect(seed, tmp_path):
     run_programs(compare(seed, tmp_path))
+
+
+def is_announced_once(place):
+    return place["layer2"] and "layer2ByAddress" not in place
+
+
+async def check_failovers(cluster):
+    """Switch off one owner after another: the addresses go where the commands have said."""
+    for _ in NODES[1:]:
+        places = await settle(cluster)
+        owned = {
+            name: place["layer2"] for name, place in places.items() if is_announced_once(place)
+        }
+        if not owned:
+            return
+        lost = min(owned.values())
+        failover = (await asking.status(cluster)).details["failover"]["a"]
+        lines = {
+            name: cause.text
+            for name in owned
+            for cause in (await explained(cluster, name)).causes
+            if owned[name] == lost and cause.subject == "next"
+        }
+        assert lines.keys() == {name for name in owned if owned[name] == lost}
+        await cluster.power_off(lost)
+        await asyncio.sleep(REPORTED_S)
+        places = await settle(cluster)
+        for name, line in lines.items():
+            successor = places[name]["layer2"] if has_pod_for(cluster, name, places) else None
+            if not line.startswith("the node with the fewest"):
+                assert line.partition(",")[0] == (successor or "no other node"), name
+            assert successor in {None, *failover["serving"], *failover["notKnown"]}, name
+        takers = {places[name]["layer2"] for name in places}
+        if any(not places[name]["layer2"] for name in lines if is_anywhere(cluster, name)):
+            assert {*failover["serving"]} <= {lost, *takers}
+
+
+def has_pod_for(cluster, name, places):
+    """A shared address may move to a node that has only the other Services' Pods."""
+    key = tuple(name.split("/"))
+    is_local = cluster.server.objects["services"][key]["spec"]["externalTrafficPolicy"] == "Local"
+    homes = {
+        each["nodeName"] for each in cluster.server.objects["endpointslices"][key]["endpoints"]
+    }
+    return not is_local or places[name]["layer2"] in homes
+
+
+def is_anywhere(cluster, name):
+    """Return whether neither its Pods nor its address bind a Service to some nodes."""
+    own = cluster.server.objects["services"][tuple(name.split("/"))]
+    is_requested = "metallb.io/loadBalancerIPs" in own["metadata"]["annotations"]
+    return own["spec"]["externalTrafficPolicy"] == "Cluster" and not is_requested
+
+
+class FailoverAuthor(Author):
+    """Writes layer-2 clusters in which some nodes lack the advertised interface."""
+
+    def cluster(self):
+        yield from map(self.node, NODES)
+        yield pool("a", "10.0.0.0/24")
+        layer2 = advertisement(**self.scope(), **self.some(0.5, interfaces=["eth1"]))
+        yield self.annotated(layer2, 0.2, failback="never")
+        for name in SERVICES:
+            yield from (self.pods(name), self.own_service(name))
+
+
+@pytest.mark.rule("ASK-1")
+@pytest.mark.usefixtures("memory_hosts")
+@pytest.mark.parametrize("seed", sorted({*range(amount(3, long=60)), 5, 8}))
+def test_serving_and_next_name_the_nodes_that_take_over(seed):
+    async def main():
+        own_ips = (node_addresses(name, f"10.0.0.20{name[1]}") for name in NODES)
+        async with installed(FailoverAuthor(seed), *own_ips) as cluster:
+            await check_failovers(cluster)
+
+    run_programs(main())

@@ -5,6 +5,7 @@ from typing import Any, NamedTuple
 
 from click.testing import CliRunner
 from tests.support.cluster import Kubectl, wait_until
+from tests.support.short_answers import assert_short
 
 from ferrolb.cli.root import root
 
@@ -22,7 +23,7 @@ def ask(*words: str) -> Output:
     """Run a command in this process."""
     result = CliRunner().invoke(root, words, catch_exceptions=False)
     if not any(word.startswith("-o") for word in words):
-        assert len(result.output.splitlines()) <= 10, result.output
+        assert_short(result.output)
     return Output(result.exit_code, result.output)
 
 

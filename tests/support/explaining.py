@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from click.testing import CliRunner
 from tests.support.cluster import Kubectl, wait_until
+from tests.support.short_answers import assert_short
 
 from ferrolb.cli.root import root
 
@@ -28,7 +29,7 @@ def explain(*words: str) -> Output:
     """Run the command in this process, which makes polling cheap."""
     result = CliRunner().invoke(root, ["explain", *words], catch_exceptions=False)
     if not any(word.startswith("-o") for word in words):
-        assert len(result.output.splitlines()) <= 10, result.output
+        assert_short(result.output)
     return Output(result.exit_code, result.output)
 
 

@@ -65,7 +65,9 @@ def _print_peers(peers: Sequence[dict[str, Any]]) -> None:
 
     if not peers:
         return
-    rows = [("PEER", "ADDRESS", "AS", "STATE", "SINCE", "HOLD", "KEEPALIVE", "ROUTES", "CAN")]
+    rows = [
+        ("PEER", "ADDRESS", "AS", "STATE", "SINCE", "HOLD", "KEEPALIVE", "ROUTES", "CAPABILITIES")
+    ]
     for peer in peers:
         session = peer["session"] or {}
         can = [*session.get("nextHops", ()), *session.get("peerCapabilities", ())]

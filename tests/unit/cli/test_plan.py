@@ -61,12 +61,19 @@ def test_the_exit_status_does_not_depend_on_the_format(saved, output):
         assert saved.plan("-o", output, *words)[0] == status, words
 
 
-def test_text_has_ten_lines_and_wide_has_every_service(saved):
+@pytest.mark.parametrize(("change", "count"), [(SHRUNK, 20), ("--drain=n1", 9)])
+def test_text_names_every_service_that_would_suffer(saved, change, count):
     saved.objects += [one for n in range(12, 30) for one in served(f"s{n}", f"192.0.2.{n}")]
-    lines = saved.plan(SHRUNK)[1].splitlines()
+    text, wide = (saved.plan(change, *output)[1] for output in ((), ("-owide",)))
+    assert text.count("default/") == wide.count("default/") >= count
+
+
+def test_good_news_is_cut_to_ten_lines(saved):
+    new = [service(f"new{n}") for n in range(9)]
+    lines = saved.plan(*new)[1].splitlines()
     assert len(lines) == 10
-    assert lines[-1].startswith("And 14 more: -o wide")
-    assert saved.plan(SHRUNK, "-owide")[1].count("default/") == 20
+    assert " more: -o wide" in lines[-1]
+    assert saved.plan(*new, "-owide")[1].count("\n  default/new") == 9
 
 
 @pytest.mark.parametrize(
@@ -148,7 +155,7 @@ def test_with_webhooks_the_order_of_the_objects_matters(saved):
 def test_draining_the_only_node_with_a_working_session_is_a_loss(saved):
     saved.drop("L2Advertisement")
     saved.objects += [ROUTED, PEER]
-    assert "192.0.2.10 from n2 to router" in saved.plan("--drain=n1")[1]
+    assert "192.0.2.10 from n2 to BGPPeer router" in saved.plan("--drain=n1")[1]
     down = SessionFacts(peer="router", address="192.0.2.1", my_asn=1, is_up=False, since=THEN)
     saved.report("n2", sessions=(down,))
     assert set(saved.codes("--drain=n1").values()) == {"announcementLost"}

@@ -20,3 +20,16 @@ def test_omitted_causes_are_called_more_only_below_a_shown_one(commands, shown):
     lines = render_text(answer)
     assert lines[1 : lines.index("Do:")] == shown
     assert len(lines) == MAX_LINES
+
+
+def test_findings_displace_details_and_are_never_omitted():
+    findings = [Cause("problem", f"fault {n}", is_finding=True) for n in range(12)]
+    answer = Answer(
+        severity=Severity.ERROR,
+        code="",
+        verdict="Broken.",
+        causes=(Cause("pool", "fine"), *findings),
+    )
+    _, *lines, last = render_text(answer)
+    assert lines == [f"  problem   fault {n}" for n in range(12)]
+    assert last == "  details are left out: -o wide shows all"

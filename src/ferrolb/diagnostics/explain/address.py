@@ -76,14 +76,16 @@ def explain_address(
         return first
     ports = [cause for cause in first.causes if cause.subject == PORTS]
     rest = [cause for cause in first.causes if cause.subject not in (PORTS, SHARED)]
-    causes = (*rest[:_LEADING_LINES], *ports, *others, *rest[_LEADING_LINES:])
+    lines = (*rest[:_LEADING_LINES], *ports, *others, *rest[_LEADING_LINES:])
+    causes = tuple(sorted(lines, key=lambda line: not line.is_finding))
     holders = [key for key in keys if ip in snapshot.services[key].addresses_in_status]
     sharing = f" {ip} is shared by {name_some(holders)}." if holders[1:] else ""
     return replace(first, verdict=first.verdict + sharing, causes=causes)
 
 
 def _sharer_line(service: Service, answer: Answer) -> Cause:
-    return Cause("also", f"on {port_list(service.ports)}, {answer.verdict}", answer.code)
+    text = f"on {port_list(service.ports)}, {answer.verdict}"
+    return Cause("also", text, answer.code, is_finding=answer.tone is not Severity.OK)
 
 
 def _soundness(answer: Answer) -> tuple[bool, bool]:

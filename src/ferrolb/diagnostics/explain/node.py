@@ -49,6 +49,7 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
     lines += [finding.as_cause("BGP") for finding in sessions if finding not in problems]
     lines += examination.remarks({Kind.NODE: [name]}, [*problems, *sessions])
     lines += (backup_route(name, each).as_cause("BGP") for each in decisions.backups.get(name, ()))
+    lines.sort(key=lambda line: not line.is_finding)
     lines += cordon_line(decisions, name)
     if facts := decisions.facts.get(name):
         lines.append(Cause("speaker", f"{facts.version}, since {time_of(facts.started)}"))

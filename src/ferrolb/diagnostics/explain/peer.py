@@ -40,7 +40,7 @@ def explain_peer(examination: Examination, name: str) -> Answer:
     ref = kubectl.own_ref(snapshot, PEER_KIND, name)
     earlier = served_by_earlier(decisions, ref)
     found = misplaced(snapshot, PEER_KIND, name) or invalid(
-        decisions.review.errors, PEER_KIND, name=name
+        decisions, decisions.review.errors, PEER_KIND, name=name
     )
     if found and not earlier:
         return answer_of(found, snapshot, "The")
@@ -67,7 +67,7 @@ def explain_peer(examination: Examination, name: str) -> Answer:
         if node in decisions.facts
         for error in reported_errors(snapshot.state(f"speaker-{node}"), ref)
     )
-    if found := earlier or invalid(errors, PEER_KIND):
+    if found := earlier or invalid(decisions, errors, PEER_KIND):
         running = {node: state for node, state in states.items() if state.code != found.code}
         return answer_of(found, snapshot, "The", by_nodes(running))
     lacking = {node: finding for node in states for finding in shortfalls(decisions, node, name)}

@@ -52,9 +52,25 @@ class Step(NamedTuple):
         return {"step": self.name, "result": self.result.name.lower()}
 
 
+_HEADINGS: Final = {Result.FAILS: "fails", Result.OK: "works", Result.UNKNOWN: "not tested"}
+
+_PHRASES: Final = {
+    "ARP": "the client's ARP",
+    "NDP": "the client's NDP",
+    "route": "the route to the node",
+    "node": "forwarding in the node",
+    "Pod": "the Pod",
+    "reply": "the way back",
+}
+
+
 def steps_line(steps: Iterable[Step]) -> Cause:
-    """Return all steps in one line."""
-    return Cause("steps", "; ".join(f"{step.name} {step.result}" for step in steps))
+    """Return all steps in one line, grouped by their results, with the bad news first."""
+    names: dict[Result, list[str]] = {result: [] for result in _HEADINGS}
+    for step in steps:
+        names[step.result].append(_PHRASES.get(step.name, step.name))
+    parts = (f"{_HEADINGS[result]}: {', '.join(own)}" for result, own in names.items() if own)
+    return Cause("steps", "; ".join(parts))
 
 
 BROKEN_BY: Final = {

@@ -42,3 +42,8 @@ def is_about_resource(missing_right: str, resource: str) -> bool:
     quotes.
     """
     return f'"{resource}"' in missing_right or f'"{resource}/status"' in missing_right
+
+
+def is_about_replaced_definition(line: str) -> bool:
+    """Return whether a line of the condition `MissingDefinitions` says that the CRD is back."""
+    return "installed again" in line

@@ -249,9 +249,7 @@ class _Timeline:
         record = change.record
         before = self._routes[record.by].pop(change.service, None)
         if record.peers:
-            what = f"was advertised to BGPPeer {quote_some(record.peers)}"
-            change = replace(change, code="advertised", what=what, peers=record.peers)
-            self._routes[record.by][change.service] = change
+            change = self._routes[record.by][change.service] = _advertisement(change)
         else:
             code, why = route_cause(record)
             peers = before.peers if before else record.inputs.peers
@@ -340,6 +338,18 @@ class _Timeline:
             outage_s = max((change.at - failure.at).total_seconds(), 0.0)
         what = f"moved from {source} to {target}"
         return replace(change, what=what, outage_s=outage_s, is_fault=is_fault)
+
+
+def _advertisement(change: Change) -> Change:
+    record = change.record
+    change = replace(change, peers=record.peers)
+    usual = [peer for peer in record.peers if peer not in record.backups]
+    ways = [f"to BGPPeer {quote_some(usual)}"] if usual else []
+    if not record.backups:
+        return replace(change, code="advertised", what=f"was advertised {ways[0]}")
+    ways.append(f"as a backup route to BGPPeer {quote_some(record.backups)}")
+    why = f"the route of {name_some(record.awaited) or 'another node'} was in doubt"
+    return replace(change, code="backupRoute", what=f"was advertised {' and '.join(ways)}", why=why)
 
 
 def _is_repetition(change: Change, last: Change, speaker: Change | None) -> bool:

@@ -1,13 +1,12 @@
-"""Predicts what a change would do to Services' addresses and announcements.
+"""Builds the answer of `ferrolb plan`: what the cluster would refuse, and the `forecast`.
 
-It runs the controller's and speakers' own decision code, and does no I/O: `collect` reads the
-cluster and turns the user's files into a `Change`.
+It does no I/O: `collect` reads the cluster and turns the user's files into a `Change`.
 """
 
 from __future__ import annotations
 
+from ferrolb.diagnostics.forecast import Change, Step, Target
 from ferrolb.diagnostics.plan.applying import RefusedError, apply_object
-from ferrolb.diagnostics.plan.change import Change, Step, Target
 from ferrolb.diagnostics.plan.refusals import check_fields, check_webhooks, convert_version
 from ferrolb.diagnostics.plan.report import CODES, answer_plan
 from ferrolb.diagnostics.plan.reservations import reservation_patches

@@ -13,7 +13,7 @@ from ferrolb.model import array_at, object_at, quote_short, text_at
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ferrolb.diagnostics.plan.change import Step, Target
+    from ferrolb.diagnostics.forecast import Step, Target
     from ferrolb.model import Json, JsonObject
 
 

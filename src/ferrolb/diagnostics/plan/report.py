@@ -14,8 +14,8 @@ from ferrolb.decisions.config import (
 from ferrolb.decisions.connections import DRAINED_CONDITION
 from ferrolb.decisions.election import Rules
 from ferrolb.diagnostics.explain import Kind, ineffective_annotations
+from ferrolb.diagnostics.forecast import Comparison, Effect, EffectCode, Placement
 from ferrolb.diagnostics.plan.connections import ConnectionOutcome, ConnectionPrediction, outlook
-from ferrolb.diagnostics.plan.effects import Comparison, Effect, EffectCode, Placement
 from ferrolb.diagnostics.plan.secrets import check_secrets
 from ferrolb.diagnostics.plan.sessions import check_sources, restarts
 from ferrolb.diagnostics.report import (
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
     from ferrolb.decisions.ipam import RuleViolation
-    from ferrolb.diagnostics.plan.change import Change
+    from ferrolb.diagnostics.forecast import Change
     from ferrolb.diagnostics.snapshot import Decisions, Snapshot
     from ferrolb.model import JsonObject, ObjectRef
 
@@ -76,9 +76,6 @@ _PROBLEMS: Final = {
 
 CODES: Final = (*(code.value for code in EffectCode), *_PROBLEMS)
 """The codes of effects and problems that `ferrolb plan --ignore` accepts."""
-
-_CAUSES_SHOWN: Final = 2
-"""The most problems that `ferrolb plan` prints with its table of Services, except with -o wide."""
 
 
 def answer_plan(
@@ -366,9 +363,11 @@ def _with_table(answer: Answer, effects: Sequence[Effect], *, footer: str, is_wi
     causes = answer.causes[1:] if answer.code in _PROBLEMS and not is_wide else answer.causes
     if not effects:
         return replace(answer, causes=causes)
-    answer = replace(answer, causes=causes if is_wide else causes[:_CAUSES_SHOWN], footer=footer)
-    shown = effects if is_wide else effects[: MAX_LINES - 1 - len(render_text(answer))]
-    if hidden := len(effects) - len(shown) + len(causes) - len(answer.causes):
+    answer = replace(answer, causes=causes, footer=footer)
+    harmful = sum(_MEANINGS[effect.code][0] is not Severity.OK for effect in effects)
+    room = MAX_LINES - 1 - len(render_text(answer))
+    shown = effects if is_wide else effects[: max(room, harmful, 1)]
+    if hidden := len(effects) - len(shown):
         footer = f"And {hidden} more: -o wide shows all. {footer}"
     rows = (
         (
@@ -391,7 +390,7 @@ def _cell(place: Placement, other: Placement, *, is_wide: bool) -> str:
     ways = [f"on {','.join(nodes.values()) if is_apart else min(nodes.values())}"] if nodes else []
     if routes := place.bgp.peers:
         peers = sorted({peer for _, node_peers in routes for peer in node_peers})
-        way = f"from {name_some(node for node, _ in routes)} to {name_some(peers)}"
+        way = f"from {name_some(node for node, _ in routes)} to BGPPeer {name_some(peers)}"
         is_partial = families_of(place.addresses) == Family.DUAL and len(place.bgp.versions) == 1
         ways.append(f"{way} (only IPv{min(place.bgp.versions)})" if is_partial else way)
     return f"{addresses} {' and '.join(ways) or 'on no node'}"

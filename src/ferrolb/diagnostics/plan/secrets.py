@@ -7,15 +7,15 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config import PEER_KIND, Issue, find_password, password_flaw, read_peer
+from ferrolb.diagnostics.forecast import Target
 from ferrolb.diagnostics.plan.applying import RefusedError
-from ferrolb.diagnostics.plan.change import Target
 from ferrolb.diagnostics.report import Cause, Severity
 from ferrolb.model import object_at, quote_short, quote_some
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ferrolb.diagnostics.plan.change import Change
+    from ferrolb.diagnostics.forecast import Change
     from ferrolb.diagnostics.snapshot import Snapshot
     from ferrolb.model import BgpPeer, Json, JsonObject
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ferrolb.decisions.config import PEER_KIND
+from ferrolb.diagnostics.forecast import can_bind
 from ferrolb.diagnostics.report import Cause, Severity, name_some
 from ferrolb.model import object_at
 
@@ -48,18 +49,6 @@ def restarts(before: Decisions, after: Decisions) -> list[Restart]:
         Restart(new_name, own, _changed_fields(_spec(before, old_name), _spec(after, new_name)))
         for (old_name, new_name), own in sorted(nodes.items())
     ]
-
-
-def can_bind(present: Decisions, node: NodeName, peer: BgpPeer) -> bool | None:
-    """Return whether a node can connect from the source that a BGPPeer asks for; None if unknown.
-
-    For frr-k8s, a speaker leaves out a `sourceAddress` that its node does not have.
-    """
-    if peer.source_address is None:
-        return True
-    facts = present.facts.get(node)
-    is_frr_k8s = facts.is_frr_k8s if facts else present.snapshot.installation.bgp_type == "frr-k8s"
-    return is_frr_k8s or present.peers.has_source(node, peer)
 
 
 class Sources(NamedTuple):

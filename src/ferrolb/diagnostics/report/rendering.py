@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ferrolb.model import JsonObject
 
 MAX_LINES: Final = 10
-"""The most lines that a command prints unless its output is wide, not counting its table."""
+"""The lines that a command fills unless its output is wide. Only findings make it print more."""
 
 _MAX_LINE_CHARS: Final = 400
 """The length at which a line is cut, as messages can be very long. Commands are never cut."""
@@ -25,7 +25,7 @@ _MAX_PADDING: Final = 28
 
 
 def render_text(answer: Answer, *, is_wide: bool = False, width: int | None = None) -> list[str]:
-    """Format a command's result as escaped lines; unless `is_wide`, cut causes to `MAX_LINES`.
+    """Format a result as escaped lines; unless `is_wide`, omit details that do not fit.
 
     The table and the causes are then wrapped to `width`. Commands stay whole, to be copied.
     """
@@ -48,7 +48,8 @@ def render_text(answer: Answer, *, is_wide: bool = False, width: int | None = No
         lines += hanging_lines(line[:start], line[start:], width=width)
         lines += [f"  {'':{padding}}   {escape(line)}" for line in cause.do]
     if hidden := len(answer.causes) - len(causes):
-        omitted = f"and {hidden} more" if causes else "details are left out"
+        has_detail = not all(cause.is_always_shown for cause in causes)
+        omitted = f"and {hidden} more" if has_detail else "details are left out"
         lines.append(f"  {omitted}: -o wide shows all")
     for text in unknown:
         lines += hanging_lines("  not known: ", text, width=width)
@@ -92,11 +93,17 @@ def merge_unknown(unknown: Sequence[str]) -> str:
 
 
 def _causes_that_fit(causes: Sequence[Cause], room: int) -> Sequence[Cause]:
-    """Return the detail lines that fit in `room` lines, leaving one to count any omitted."""
-    shown = list(causes[: max(room, 0)])
-    while shown and sum(1 + len(cause.do) for cause in shown) + (len(shown) < len(causes)) > room:
-        shown.pop()
-    return shown
+    """Return all findings, and the first details that fit beside them in `room` lines.
+
+    One line is left to count the omitted ones.
+    """
+    details = [index for index, cause in enumerate(causes) if not cause.is_always_shown]
+    excess = sum(1 + len(cause.do) for cause in causes) - room
+    omitted: set[int] = set()
+    while details and excess + bool(omitted) > 0:
+        excess -= 1 + len(causes[details[-1]].do)
+        omitted.add(details.pop())
+    return [cause for index, cause in enumerate(causes) if index not in omitted]
 
 
 def _table(rows: Sequence[Sequence[str]], width: int | None) -> list[str]:

@@ -43,6 +43,13 @@ class Cause:
     do: tuple[str, ...] = ()
     """The remedy for this cause alone, where an answer lists unrelated problems."""
     severity: Severity | None = None
+    is_finding: bool = False
+    """Whether it tells of a fault or is a remark, as every cause with a `severity` does."""
+
+    @property
+    def is_always_shown(self) -> bool:
+        """Whether the text output has it even if that takes more than `MAX_LINES`."""
+        return self.is_finding or self.severity is not None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

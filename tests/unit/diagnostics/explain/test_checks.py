@@ -272,7 +272,7 @@ def test_a_repeated_event_is_no_move(events, is_moved):
 def test_the_namespace_option_names_the_installation(run, name, status):
     output = run(OURS, "status", "-n", name)
     assert output.status == status
-    assert "default/web" not in output.text
+    assert ("default/web" in output.text) is (status == 1)
 
 
 @pytest.mark.parametrize("option", ["--from", "--kubeconfig"])

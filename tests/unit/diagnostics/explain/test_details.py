@@ -51,7 +51,7 @@ def test_each_service_of_a_shared_address_has_its_ports(run, subject, other):
 def test_an_answered_request_does_not_show_that_clients_resolve_the_address(run):
     asked = facts(questions=[{"address": IP, "asked": 1, "answered": 1}])
     text = run([*OURS, asked], "explain", "default/web").text
-    assert "ARP not known" in text
+    assert "not tested: the client's ARP" in text
     assert "does not confirm that a client asked" in text
 
 

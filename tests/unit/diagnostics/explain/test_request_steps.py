@@ -73,7 +73,7 @@ def test_remark_precedes_a_full_pool_which_still_sets_the_exit_status(run):
 def test_command_and_web_page_show_the_steps_and_a_capture(run, tmp_path):
     text = run(NO_OVERLAY, "explain", "default/web").text
     for shown in (text, Saved(tmp_path, *NO_OVERLAY).text("service", "default/web")):
-        assert "ARP not known; node fails; Pod ok; reply not known" in shown
+        assert "fails: forwarding in the node; works: the Pod; not tested: " in shown
         assert "on n1: tcpdump -nni any host 10.0.0.8 or host 10.244.2.5" in shown
 
 

@@ -145,6 +145,8 @@ class Entry:
     """Whether this finding has the controller's or speaker's log searched for its cause."""
     always_advises: bool = field(kw_only=True, default=False)
     """Whether its steps are printed even if it is not an answer's first finding."""
+    is_good_news: bool = field(kw_only=True, default=False)
+    """Whether it only says that something works, so that a short answer may omit it."""
 
     def variant(
         self,
@@ -243,7 +245,8 @@ class Finding:
 
     def as_cause(self, subject: str = "also") -> Cause:
         """Return the finding as a detail line to print below a command's verdict."""
-        return Cause(subject, self.text, self.code, self.do if self.entry.always_advises else ())
+        do = self.do if self.entry.always_advises else ()
+        return Cause(subject, self.text, self.code, do, is_finding=not self.entry.is_good_news)
 
     def as_json(self) -> JsonObject:
         """Return the finding as an item of `findings` in the output of `-o json`."""

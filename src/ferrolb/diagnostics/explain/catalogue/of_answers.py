@@ -14,6 +14,7 @@ WORKS = Entry(
         'No fault was found. `explain` says that a Service "works" only after `--connect` has '
         'succeeded on a client. Otherwise it says that the Service "is announced".'
     ),
+    is_good_news=True,
 )
 WORKS_WITH_PING = WORKS.variant("{addresses}, {summary}; it should answer ping")
 WORKS_EXCEPT_PING = WORKS.variant("{addresses}, {summary}; but ping is not answered")

@@ -45,7 +45,7 @@ def configuration(migration: Migration) -> Iterator[Finding]:
     """
     errors = (*migration.decisions.pools.errors, *migration.decisions.review.errors)
     for ref in dict.fromkeys(error.object for error in errors):
-        if found := invalid(errors, ref.kind, name=ref.name):
+        if found := invalid(migration.decisions, errors, ref.kind, name=ref.name):
             yield found.after("FerroLB would start without an object:")
 
 

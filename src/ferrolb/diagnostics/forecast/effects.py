@@ -6,15 +6,15 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.diagnostics.plan.announcers import Announcers, Routing
-from ferrolb.diagnostics.plan.future import predict
+from ferrolb.diagnostics.forecast.announcers import Announcers, Routing
+from ferrolb.diagnostics.forecast.future import predict
 from ferrolb.diagnostics.snapshot import Decisions
 from ferrolb.model import BadAddress, Reason, quote
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ferrolb.diagnostics.plan.change import Change
+    from ferrolb.diagnostics.forecast.change import Change
     from ferrolb.diagnostics.snapshot import Snapshot
     from ferrolb.model import IPAddress, NodeName, RequestedAddress, Service, ServiceKey
 

@@ -7,13 +7,13 @@ from itertools import zip_longest
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import COMMUNITY_KIND, LEGACY_POOL_KIND, POOL_KIND, label_map
-from ferrolb.diagnostics.plan.addresses import Assignments
-from ferrolb.diagnostics.plan.change import Target
+from ferrolb.diagnostics.forecast.addresses import Assignments
+from ferrolb.diagnostics.forecast.change import Target
 from ferrolb.diagnostics.snapshot import Decisions
 from ferrolb.model import Namespace, NodeName, ServiceKey
 
 if TYPE_CHECKING:
-    from ferrolb.diagnostics.plan.change import Change, Step
+    from ferrolb.diagnostics.forecast.change import Change, Step
     from ferrolb.diagnostics.snapshot import Snapshot
     from ferrolb.model import Endpoints
 

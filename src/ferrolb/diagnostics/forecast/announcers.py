@@ -26,7 +26,6 @@ from ferrolb.decisions.announce import (
 )
 from ferrolb.decisions.election import Rules
 from ferrolb.decisions.failover import settle
-from ferrolb.diagnostics.plan.sessions import can_bind
 from ferrolb.model import BadAddress, IPAddress, NodeName, PoolSet
 
 if TYPE_CHECKING:
@@ -272,6 +271,18 @@ class Announcers:
                 if delivery.peers:
                     found.append((node, tuple(sorted(delivery.peers))))
         return Routing(tuple(found), frozenset(versions))
+
+
+def can_bind(present: Decisions, node: NodeName, peer: BgpPeer) -> bool | None:
+    """Return whether a node can connect from the source that a BGPPeer asks for; None if unknown.
+
+    For frr-k8s, a speaker leaves out a `sourceAddress` that its node does not have.
+    """
+    if peer.source_address is None:
+        return True
+    facts = present.facts.get(node)
+    is_frr_k8s = facts.is_frr_k8s if facts else present.snapshot.installation.bgp_type == "frr-k8s"
+    return is_frr_k8s or present.peers.has_source(node, peer)
 
 
 def _session_of(peer: BgpPeer) -> BgpPeer:

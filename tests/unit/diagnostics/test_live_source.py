@@ -1,14 +1,15 @@
 """The watches behind `--watch` and the web page."""
 
 import asyncio
-from contextlib import contextmanager
+from contextlib import asynccontextmanager, contextmanager
 
 import pytest
-from tests.fakes.memory_api import MemoryApi
+from tests.fakes.memory_api import MemoryApi, merge
+from tests.fakes.virtual_time import run_virtual
 
 from ferrolb.diagnostics.collect.live import LiveSource
 from ferrolb.diagnostics.collect.source import Query
-from ferrolb.platform.kube import SERVICES, NotFoundError
+from ferrolb.platform.kube import ENDPOINT_SLICES, EVENTS, NODES, PODS, SERVICES, NotFoundError
 
 pytestmark = pytest.mark.anyio
 
@@ -54,3 +55,115 @@ async def test_a_watch_that_fails_counts_as_lost():
     await answer_from(source, "broken")
     await asyncio.wait_for(source.changed.wait(), 10)
     assert source.lost_watches == 1
+
+
+def thing(name, labels=None, **rest):
+    return {"metadata": {"namespace": "shop", "name": name, "labels": labels or {}}, **rest}
+
+
+def beat(status, time):
+    return {
+        "status": {"conditions": [{"type": "Ready", "status": status, "lastHeartbeatTime": time}]}
+    }
+
+
+def warning(about):
+    return thing(about, type="Warning", involvedObject={"kind": "Service", "name": about})
+
+
+CLUSTER = {
+    "services": [
+        thing("web", spec={"type": "LoadBalancer", "selector": {"app": "web"}}),
+        thing("inner", spec={"type": "ClusterIP", "selector": {"app": "inner"}}),
+    ],
+    "endpointslices": [
+        thing(name, {"kubernetes.io/service-name": name}) for name in ("web", "inner", "webhook")
+    ],
+    "pods": [
+        thing("web", {"app": "web"}),
+        thing("inner", {"app": "inner"}),
+        thing("ingress", {"component": "controller"}, spec={"containers": [{"image": "nginx"}]}),
+        thing(
+            "speaker",
+            {"component": "speaker"},
+            spec={"containers": [{"name": "speaker", "image": "ferrolb"}]},
+        ),
+    ],
+    "nodes": [{"metadata": {"name": "n1"}, **beat("True", "1")}],
+    "events": [warning("web"), warning("inner")],
+}
+ENDPOINT = {"endpoints": [{"nodeName": "n1"}]}
+LOAD_BALANCER = {"spec": {"type": "LoadBalancer"}}
+
+
+@asynccontextmanager
+async def following():
+    api = MemoryApi()
+    for plural, objects in CLUSTER.items():
+        for obj in objects:
+            api.put(plural, obj)
+    source = LiveSource(api)
+    for resource in (SERVICES, ENDPOINT_SLICES, PODS, NODES, EVENTS):
+        await source.read(resource, Query())
+    await source.read(ENDPOINT_SLICES, Query(labels={"kubernetes.io/service-name": "webhook"}))
+
+    async def wakes(plural, name, patch):
+        source.changed.clear()
+        [(key, obj)] = (each for each in api.objects[plural].items() if each[0][1] == name)
+        api.put(plural, merge(obj, patch)) if patch else api.remove(plural, key)
+        await asyncio.sleep(1)
+        return source.changed.is_set()
+
+    yield wakes
+    await source.close()
+
+
+@pytest.mark.parametrize(
+    ("plural", "name", "patch", "matters"),
+    [
+        ("nodes", "n1", beat("True", "2"), False),
+        ("nodes", "n1", {"status": {"images": [{"names": ["new"]}]}}, False),
+        ("nodes", "n1", {"metadata": {"annotations": {"example.com/lease": "2"}}}, False),
+        ("nodes", "n1", beat("Unknown", "1"), True),
+        ("nodes", "n1", {"metadata": {"labels": {"rack": "2"}}}, True),
+        ("nodes", "n1", {"metadata": {"annotations": {"ferrolb.io/maintenance": "true"}}}, True),
+        ("nodes", "n1", None, True),
+        ("services", "inner", {"spec": {"ports": [{"port": 81}]}}, False),
+        ("services", "inner", None, False),
+        ("services", "inner", LOAD_BALANCER, True),
+        ("services", "inner", {"spec": {"externalIPs": ["192.0.2.1"]}}, True),
+        ("services", "web", {"spec": {"type": "ClusterIP"}}, True),
+        ("endpointslices", "inner", ENDPOINT, False),
+        ("endpointslices", "web", ENDPOINT, True),
+        ("endpointslices", "web", None, True),
+        ("endpointslices", "webhook", ENDPOINT, True),
+        ("pods", "inner", beat("False", "1"), False),
+        ("pods", "ingress", beat("False", "1"), False),
+        ("pods", "inner", {"metadata": {"labels": {"app": "web"}}}, True),
+        ("pods", "web", {"metadata": {"labels": {"app": "other"}}}, True),
+        ("pods", "web", beat("False", "1"), True),
+        ("pods", "speaker", beat("False", "1"), True),
+        ("events", "inner", {"count": 2}, False),
+        ("events", "web", {"count": 2}, True),
+    ],
+)
+def test_only_a_change_that_an_answer_reads_is_signalled(plural, name, patch, matters):
+    async def run():
+        async with following() as wakes:
+            return await wakes(plural, name, patch)
+
+    assert run_virtual(run()) == matters
+
+
+def test_slices_and_pods_matter_while_their_service_is_a_load_balancer():
+    async def run():
+        async with following() as wakes:
+            await wakes("services", "inner", LOAD_BALANCER)
+            await wakes("services", "web", None)
+            return [
+                await wakes(plural, name, patch)
+                for name in ("inner", "web")
+                for plural, patch in (("endpointslices", ENDPOINT), ("pods", beat("False", "1")))
+            ]
+
+    assert run_virtual(run()) == [True, True, False, False]

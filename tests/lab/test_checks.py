@@ -62,7 +62,7 @@ def test_status_connect_finds_a_firewall_that_no_object_shows(cluster):
     done = from_client()
     cluster.lab.exec("client", ["nft", "delete table ip wall"])
     assert (done.returncode, "default/web was not reached" in done.stdout) == (1, True), done.stdout
-    assert "Connecting: 0 of 1 Services tried" in done.stdout
+    assert ("Connecting to Services" in done.stdout, "0/1" in done.stdout) == (True, True)
 
 
 def test_status_reports_a_dead_speaker_and_the_move(cluster):

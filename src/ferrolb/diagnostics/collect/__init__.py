@@ -21,6 +21,7 @@ from ferrolb.diagnostics.collect.listing import Wanted, ask_list
 from ferrolb.diagnostics.collect.migrating import read_migration, read_status_kinds
 from ferrolb.diagnostics.collect.move_feed import MoveFeed
 from ferrolb.diagnostics.collect.pod_logs import read_pod_logs
+from ferrolb.diagnostics.collect.progress import Progress
 from ferrolb.diagnostics.collect.reading import SnapshotReader
 from ferrolb.diagnostics.collect.saved_logs import read_saved_logs, read_saved_moves
 from ferrolb.diagnostics.collect.source import CollectError, Query
@@ -35,6 +36,7 @@ __all__ = [
     "Gathered",
     "Intent",
     "MoveFeed",
+    "Progress",
     "Query",
     "SnapshotReader",
     "Wanted",

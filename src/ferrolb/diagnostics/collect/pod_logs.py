@@ -7,6 +7,7 @@ from contextlib import aclosing
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Protocol
 
+from ferrolb.diagnostics.collect.progress import Progress, gather_reporting, unseen
 from ferrolb.diagnostics.history import Log
 from ferrolb.diagnostics.report import name_some
 from ferrolb.platform.kube import PODS, ApiError, ForbiddenError, UnendedLineError
@@ -48,7 +49,9 @@ class Lines(Protocol):
         """Receive one line of the log."""
 
 
-async def read_pod_logs(reader: SnapshotReader, client: ApiClient) -> tuple[list[Log], list[str]]:
+async def read_pod_logs(
+    reader: SnapshotReader, client: ApiClient, *, progress: Progress = unseen
+) -> tuple[list[Log], list[str]]:
     """Return the logs of all controllers and speakers, and what could not be read."""
     pods = await reader.read_programs()
     logs = {pod.name: Log(pod.name) for pod in pods}
@@ -69,7 +72,7 @@ async def read_pod_logs(reader: SnapshotReader, client: ApiClient) -> tuple[list
 
     try:
         async with asyncio.timeout(_TOTAL_S):
-            await asyncio.gather(*map(read, pods))
+            await gather_reporting([*map(read, pods)], progress)
     except TimeoutError:
         pass  # `failures` names the unfinished logs
     absent = sorted({"controller", "speaker"} - {pod.component for pod in pods})

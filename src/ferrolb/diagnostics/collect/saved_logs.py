@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.collect.archive import MAX_LOG_BYTES, Archive, DamageError, find_archive
 from ferrolb.diagnostics.collect.inputs import MAX_INPUT_BYTES, MAX_SAVED_JSON_BYTES
+from ferrolb.diagnostics.collect.progress import Progress, each_reporting, unseen
 from ferrolb.diagnostics.history import Log, Moves, find_moves
 
 if TYPE_CHECKING:
@@ -28,21 +29,21 @@ _ROTATED: Final = re.compile(r"([._-]previous)?(\.log|\.txt|\.gz).*")
 _IN_POD_FOLDER: Final = re.compile(r"(\d+|current|previous)(\.insecure)?\.log.*")
 
 
-def read_saved_logs(root: Path) -> tuple[list[Log], list[str]]:
+def read_saved_logs(root: Path, *, progress: Progress = unseen) -> tuple[list[Log], list[str]]:
     """Return the logs in a file or below a directory, and what could not be read.
 
     Raises:
         CollectError: it is an archive that cannot be opened.
     """
     if archive := find_archive(root):
-        return _read_archived(archive)
+        return _read_archived(archive, progress)
     logs: dict[str, Log] = {}
     unknown = []
     try:
         paths = sorted(filter(_may_be_log, root.rglob("*"))) if root.is_dir() else [root]
     except OSError as error:
         return [], [f"{root} cannot be read: {error.strerror}"]
-    for path in paths:
+    for path in each_reporting(paths, progress):
         own = _name_of(path)
         try:
             for line in _lines(path):
@@ -67,12 +68,12 @@ def read_saved_moves(root: Path) -> Moves:
     return find_moves(*read_saved_logs(root))
 
 
-def _read_archived(archive: Archive) -> tuple[list[Log], list[str]]:
+def _read_archived(archive: Archive, progress: Progress) -> tuple[list[Log], list[str]]:
     logs: dict[str, Log] = {}
     unknown = list(archive.index.missing_logs)
     room = MAX_SAVED_JSON_BYTES
     with archive.opened() as files:
-        for name in archive.index.logs:
+        for name in each_reporting(archive.index.logs, progress):
             pod = name.removeprefix("logs/").removesuffix(".log").removesuffix(".previous")
             # rotation leaves a gap between the previous and the current log; show it
             has_gap = name.endswith(".previous.log") and not (pod in logs and logs[pod].has_start)

@@ -20,4 +20,4 @@ def test_bird(tmp_path_factory: pytest.TempPathFactory) -> None:
         cluster = LabCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         cluster.wait_members()
         start_router("BIRD", lab)
-        Reader(cluster, lab).follow(ROUTERS)
+        Reader(cluster, lab).follow_section(ROUTERS, "Peer with a router")

@@ -83,7 +83,8 @@ def site(request, tmp_path_factory):
         is_routed = request.param == "bgp"
         site = Site(folder=folder, kubeconfig=lab.kubeconfig, lab=lab, is_routed=is_routed)
         site.wait_members()
-        Reader(site, lab).follow("docs/recipes/one-address.md")
+        recipe = "A web and a mail server on one address"
+        Reader(site, lab).follow_section("docs/recipes/addresses.md", recipe)
         site.kubectl("delete", "pod", "www", "mail")
         site.run_pod("www", WEB_NODE, port=80)
         site.run_pod("mail", MAIL_NODE, port=1025)

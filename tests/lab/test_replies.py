@@ -33,6 +33,7 @@ from ferrolb.sandbox.lab.second_network import add_network, add_second_network
 
 long = pytest.mark.skipif(not IS_LONG, reason="`make test-replies` runs it")
 
+RECIPES = "docs/recipes/layer2.md"
 LOCAL, REMOTE = addresses(110), addresses(111)
 IPS = (*LOCAL, *REMOTE)
 NODES = ("n1", "n2")
@@ -101,7 +102,7 @@ def test_the_recipe_leaves_main_table_and_sysctls_alone(plain):
     before = plain.on("n1", settings)
     assert not plain.rules("n1")
     instead = {"ferrolb explain": f"{sys.executable} -m ferrolb explain"}
-    Reader(plain, plain.lab, instead).follow("docs/recipes/second-network.md")
+    Reader(plain, plain.lab, instead).follow_section(RECIPES, "Serve a second network")
     assert plain.on("n1", settings) == before
 
 
@@ -383,7 +384,7 @@ def test_the_next_speaker_or_the_manual_removes_what_a_speaker_has_left(site):
         site.lab.fault("kill", node)
     site.advertise({})
     assert all(map(site.rules, NODES))
-    (script,) = (one.text for one in blocks("docs/replies.md") if one.heading == "Remove the rules")
+    (script,) = (one.text for one in blocks(RECIPES) if one.heading == "Remove the rules")
     site.on("n2", script)
     assert not site.rules("n2")
     for node in NODES:

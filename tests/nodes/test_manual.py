@@ -58,8 +58,8 @@ def follow_pages(cluster):
     reader = Reader(cluster, cluster.lab, SERVERS)
     reader.follow("README.md", skip=["FerroLB"])
     reader.follow("docs/tutorial.md", skip=["Install", "Run a web server"])
-    for recipe in ("addresses", "one-address", "layer2", "routers"):
-        reader.follow(f"docs/recipes/{recipe}.md")
+    reader.follow_until("docs/recipes/addresses.md", "Give a Gateway its address")
+    reader.follow_until("docs/recipes/layer2.md", "Serve a second network")
     reader.follow("docs/recipes/bgp.md", skip=["Other kinds of session"])
     cluster.kubectl("delete", "bgppeer/rack-b", SYSTEM)  # the lab has no such router
 

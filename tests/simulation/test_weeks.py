@@ -87,7 +87,7 @@ def test_stored_weeks_have_every_kind_of_step_app_and_settings():
 
 @pytest.mark.manual
 @pytest.mark.parametrize("limit", LIMITS, ids=lambda limit: limit.name)
-def test_limit_is_stated_in_the_manual(limit):
+def test_limit_is_documented(limit):
     assert limit.is_stated
 
 

@@ -38,13 +38,28 @@ class Block:
 
 
 def blocks(page: str | Path) -> Iterator[Block]:
-    """Yield the code blocks of a page, named from the repository's root."""
-    heading = ""
-    for found in _HEADING_OR_BLOCK.finditer((ROOT / page).read_text(encoding="utf-8")):
+    """Return the code blocks of a page, named from the repository's root."""
+    return _blocks_in((ROOT / page).read_text(encoding="utf-8"))
+
+
+def _blocks_in(text: str, heading: str = "") -> Iterator[Block]:
+    for found in _HEADING_OR_BLOCK.finditer(text):
         if found["heading"]:
             heading = found["heading"]
         else:
             yield Block(heading, found["language"], found["text"])
+
+
+def section(page: str, heading: str) -> str:
+    """Return the text below a heading, up to the next heading of the same or a higher level."""
+    text = (ROOT / page).read_text(encoding="utf-8")
+    headings = [one for one in _HEADING_OR_BLOCK.finditer(text) if one["heading"]]
+    (own,) = (one for one in headings if one["heading"] == heading)
+    level = own[0].index(" ")
+    ends = (
+        one.start() for one in headings[headings.index(own) + 1 :] if one[0].index(" ") <= level
+    )
+    return text[own.end() : next(ends, None)]
 
 
 def is_shown(output: str, shown: str) -> bool:
@@ -68,10 +83,24 @@ class Reader:
     """What to type in place of these parts of a command."""
 
     def follow(self, page: str, *, skip: Collection[str] = ()) -> None:
-        """Follow a page, except for the sections with these headings."""
+        """Follow a page, except for the blocks right below these headings."""
         found = list(blocks(page))
         assert {one.heading for one in found} >= {*skip}
-        for block in (one for one in found if one.heading not in skip):
+        self._follow(page, [one for one in found if one.heading not in skip])
+
+    def follow_section(self, page: str, heading: str) -> None:
+        """Follow one section of a page, with its subsections."""
+        self._follow(page, list(_blocks_in(section(page, heading), heading)))
+
+    def follow_until(self, page: str, heading: str) -> None:
+        """Follow a page from its top, and stop at a heading."""
+        before, found, _ = (ROOT / page).read_text(encoding="utf-8").partition(f"\n## {heading}\n")
+        assert found, f"{page}: no heading {heading}"
+        self._follow(page, list(_blocks_in(before)))
+
+    def _follow(self, page: str, found: list[Block]) -> None:
+        assert found, f"{page}: no example"
+        for block in found:
             if block.language == "yaml":
                 self.cluster.apply(block.text)
             elif block.language == "console":

@@ -17,7 +17,7 @@ BGP = "BGPAdvertisement"
 ROUTERS = {4: "10.99.0.2", 6: "fd00:99::2"}
 SERVICES = ("web", "mail", "dns", "git")
 APPLY_S = 2.0
-"""By docs/editing.md, the objects of one edit must arrive within this time."""
+"""By docs/allocation.md, the objects of one edit must arrive within this time."""
 BLOCKS = tuple(map(str, ip_network("203.0.113.0/24").subnets(new_prefix=29)))[1:-1]
 
 
@@ -150,7 +150,7 @@ class Edit:
         return {way for way in ways if not self.awaits_pruning(*way)}
 
     def awaits_pruning(self, ip, kind):
-        """Return whether docs/editing.md lets an address be silent until a leftover pool is gone.
+        """Return whether the manual lets an address be silent until a leftover pool is gone.
 
         Its new pool cannot come into force, and is refused or has only other advertisements.
         """
@@ -189,7 +189,7 @@ class Editor(Random):
     """Writes a file, and edits it again and again.
 
     A webhook refuses the new object, so speakers never see it. Edits that then look exactly like a
-    withdrawal are left out with `has_webhooks`; docs/editing.md lists them.
+    withdrawal are left out with `has_webhooks`; docs/allocation.md lists them.
     """
 
     def __init__(self, seed, *, has_webhooks):

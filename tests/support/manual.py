@@ -15,7 +15,7 @@ from ferrolb.sandbox.demo.routers import find_router
 from ferrolb.sandbox.lab import Lab
 
 REPOSITORY: Final = "registry.example/net/ferrolb"
-ROUTERS: Final = "docs/recipes/routers.md"
+ROUTERS: Final = "docs/recipes/bgp.md"
 _ROUTER_FILES: Final = {"FRR": "/run/frr/bgpd.conf", "BIRD": "/run/bird/bird.conf"}
 
 

@@ -10,7 +10,7 @@ In detail, for FerroLB:
   version keeps its attributes, and fails over.
 - It announces all that the valid objects say.
 - An announcement lasts while its objects exist and ask for it, even if they become invalid. The
-  exception is renaming a pool whose advertisement is invalid (docs/editing.md).
+  exception is renaming a pool whose advertisement is invalid (docs/allocation.md).
 """
 
 from typing import NamedTuple

@@ -1,4 +1,4 @@
-"""What stored objects ask for when some are invalid, as docs/bgp.md and docs/editing.md say."""
+"""What stored objects ask for when some are invalid, as docs/allocation.md says."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""The limits that the manual states, each with the rule that recognizes it in any week."""
+"""The documented limits, each with the rule that recognizes it in any week."""
 
 from typing import NamedTuple
 
@@ -96,10 +96,7 @@ def _signs_of_a_shutdown(world, node):
 # New requests
 
 
-@LIMITS.stated(
-    "protocols/failover.md",
-    "An address is told not to fail back, and moves to a node that clients cannot reach",
-)
+@LIMITS.stated("failover.md", "Limits")
 def no_failback_from_an_unreachable_node(breach, world):
     clients = world.clients_of(breach.workload)
     is_stranded = clients is not None and clients.owner in world.story.unreachable
@@ -107,10 +104,7 @@ def no_failback_from_an_unreachable_node(breach, world):
     return is_about_clients and is_stranded and world.settings.is_production
 
 
-@LIMITS.stated(
-    "layer2.md",
-    "They cannot see changes or write events and statuses until the API server returns.",
-)
+@LIMITS.stated("layer2.md", "When the API server is gone")
 def speakers_without_the_api_server(breach, world):
     """No node that would serve can know that it is needed."""
     if breach.fault not in (*_CLIENTS, Fault.NO_ROUTE):
@@ -120,10 +114,7 @@ def speakers_without_the_api_server(breach, world):
     return bool(working) and all(machine.is_outdated for machine in working)
 
 
-@LIMITS.stated(
-    "protocols/failover.md",
-    "The speaker has exited, and the Node is `NotReady`, is cordoned, or has a stopped kubelet.",
-)
+@LIMITS.stated("failover.md", "When the grace ends early")
 def no_grace_for_a_node_that_shuts_down(breach, world):
     """Without the grace nobody stands in, even if no other node can take the address."""
     serving = world.serving(breach.workload)
@@ -132,9 +123,7 @@ def no_grace_for_a_node_that_shuts_down(breach, world):
     return bool(_signs_of_a_shutdown(world, world.clients_of(breach.workload).owner))
 
 
-@LIMITS.stated(
-    "protocols/failover.md", "The next node has just died when the owner's restart grace ends early"
-)
+@LIMITS.stated("decisions/failover/__init__.py", "Slower failovers")
 def dead_successor_at_the_end_of_the_grace(breach, world):
     """Nobody pings a node without addresses until it is next in line."""
     if breach.fault is not Fault.NEW_CLIENT:
@@ -147,7 +136,7 @@ def dead_successor_at_the_end_of_the_grace(breach, world):
     )
 
 
-@LIMITS.stated("protocols/failover.md", "A node's link returns while no other speaker runs.")
+@LIMITS.stated("decisions/failover/__init__.py", "Slower failovers")
 def lone_node_awaits_news_of_the_owners(breach, world):
     if breach.fault not in _CLIENTS:
         return False
@@ -155,7 +144,7 @@ def lone_node_awaits_news_of_the_owners(breach, world):
     return len(heard) == 1 and bool(heard[0].spans(Trouble.UNPLUGGED, since=clock.now() - NEWS_S))
 
 
-@LIMITS.stated("protocols/failover.md", "**The node dies**, becomes ineligible, or loses its")
+@LIMITS.stated("failover.md", "When the grace ends early")
 def no_grace_after_a_node_has_seemed_dead(breach, world):
     """Nobody stands in again if it returns without its speaker."""
     serving = world.serving(breach.workload)
@@ -169,15 +158,13 @@ def no_grace_after_a_node_has_seemed_dead(breach, world):
     )
 
 
-@LIMITS.stated(
-    "protocols/failover.md", "No speaker has the API server, and the owner loses its Pod"
-)
+@LIMITS.stated("failover.md", "Limits")
 def pod_lost_without_the_api_server(breach, world):
     is_unseen = any(pod.is_listed and not pod.runs for pod in breach.workload.pods)
     return breach.connection is None and is_unseen and world.machines.is_api_down
 
 
-@LIMITS.stated("protocols/failover.md", "The only successor dies while the former owner is cut off")
+@LIMITS.stated("failover.md", "Limits")
 def former_owner_has_missed_the_takeover(breach, world):
     """No node is left that could tell it."""
     if breach.fault is not Fault.CACHED_CLIENT:
@@ -193,15 +180,13 @@ def former_owner_has_missed_the_takeover(breach, world):
     )
 
 
-@LIMITS.stated(
-    "bgp.md", "Without [BFD](bfd.md), a router keeps a dead node's routes for the hold time."
-)
+@LIMITS.stated("bgp.md", "Set the hold time")
 def dead_node_without_bfd(breach, world):
     is_silent = all(world.machines[node].is_silent for node in breach.nodes)
     return breach.fault is Fault.BAD_ROUTE and is_silent and not world.settings.is_production
 
 
-@LIMITS.stated("bgp.md", "the router keeps the routes for up to 120 s")
+@LIMITS.stated("bgp.md", "Keep routes while a speaker restarts")
 def graceful_restart(breach, world):
     """Not on a drained node: its speaker withdraws the routes when it stops."""
     if breach.fault is not Fault.BAD_ROUTE or not breach.nodes <= world.router.stale:
@@ -209,7 +194,7 @@ def graceful_restart(breach, world):
     return not any(_has_stopped_drained(world, node) for node in breach.nodes)
 
 
-@LIMITS.stated("layer2.md", "Speakers keep announcing, stay ready, and take over from dead nodes.")
+@LIMITS.stated("layer2.md", "When the API server is gone")
 def route_of_a_speaker_without_the_api_server(breach, world):
     is_outdated = all(world.machines[node].is_outdated for node in breach.nodes)
     return breach.fault is Fault.BAD_ROUTE and is_outdated
@@ -218,11 +203,7 @@ def route_of_a_speaker_without_the_api_server(breach, world):
 # Moves
 
 
-@LIMITS.stated(
-    "bgp.md",
-    "When a speaker stops, it withdraws its routes. The router then sends the traffic to another "
-    "node, which breaks open connections.",
-)
+@LIMITS.stated("bgp.md", "Keep routes while a speaker restarts")
 def restart_without_graceful_restart(breach, world):
     if breach.workload.app.way is not Way.BGP or world.settings.is_production:
         return False
@@ -232,11 +213,7 @@ def restart_without_graceful_restart(breach, world):
     return has_restarted and breach.fault is Fault.BUSY_CONNECTION
 
 
-@LIMITS.stated(
-    "protocols/failover.md",
-    "After all speakers have restarted, none knows the MAC address of an owner whose speaker is "
-    "still missing.",
-)
+@LIMITS.stated("failover.md", "When the grace ends early")
 def no_stand_in_after_all_have_restarted(breach, world):
     """The address moves for a new client, and takes the connections that are not kept."""
     is_lost = breach.connection is not None and not world.settings.is_production
@@ -251,7 +228,7 @@ def no_stand_in_after_all_have_restarted(breach, world):
     )
 
 
-@LIMITS.stated("protocols/failover.md", "The address moves if the client broadcasts six requests")
+@LIMITS.stated("failover.md", "When the grace ends early")
 def a_client_keeps_asking(breach, world):
     """No stand-in answers for a node that has no interface in the clients' network.
 
@@ -265,14 +242,14 @@ def a_client_keeps_asking(breach, world):
     return breach.nodes <= unreachable or is_return
 
 
-@LIMITS.stated("bgp.md", "| the speaker crashes | stay, except with [BFD](bfd.md) |")
+@LIMITS.stated("bgp.md", "Keep routes while a speaker restarts")
 def crash_with_bfd(breach, world):
     is_withdrawal = breach.fault is Fault.NEEDLESS_MOVE and breach.workload.app.way is Way.BGP
     crashed = {step.target for step in world.steps_today if step.kind is Kind.CRASH}
     return is_withdrawal and world.settings.is_production and breach.nodes <= crashed
 
 
-@LIMITS.stated("bgp.md", "takes an orderly BFD shutdown for a failure, and drops the routes")
+@LIMITS.stated("bgp.md", "Routers that keep a dead node's routes")
 def admin_down_as_a_failure(breach, world):
     if breach.fault is not Fault.NEEDLESS_MOVE or breach.workload.app.way is not Way.BGP:
         return False
@@ -283,12 +260,12 @@ def admin_down_as_a_failure(breach, world):
 # Connections
 
 
-@LIMITS.stated("connections.md", "Connections through a dead node, or to a Pod that has stopped.")
+@LIMITS.stated("connections.md", "What still breaks")
 def dead_node_or_stopped_pod(breach, world):
     return breach.connection is not None and world.connections.has_lost_its_end(breach.connection)
 
 
-@LIMITS.stated("failover.md", "Moving an address breaks its open TCP connections.")
+@LIMITS.stated("concepts.md", "What happens to connections")
 def move_after_a_change_of_the_fit_nodes(breach, world):
     """After short faults the address must be back before an idle connection notices."""
     if not breach.follows_change or world.settings.is_production:
@@ -299,7 +276,7 @@ def move_after_a_change_of_the_fit_nodes(breach, world):
     return bool(reasons)
 
 
-@LIMITS.stated("connections.md", "Connections during overlapping speaker restarts.")
+@LIMITS.stated("decisions/connections/__init__.py", "Limits")
 def overlapping_restarts(breach, world):
     if not _should_be_kept(breach, world):
         return False
@@ -308,10 +285,7 @@ def overlapping_restarts(breach, world):
     return len(going_on) > 1
 
 
-@LIMITS.stated(
-    "connections.md",
-    "A starting speaker cannot learn about the connections on a node whose speaker is down.",
-)
+@LIMITS.stated("decisions/connections/__init__.py", "Limits")
 def start_beside_an_absent_carrier(breach, world):
     """For the others, a speaker is also down while its node is unreachable."""
     if not _should_be_kept(breach, world):
@@ -325,10 +299,7 @@ def start_beside_an_absent_carrier(breach, world):
     )
 
 
-@LIMITS.stated(
-    "connections.md",
-    "Connections on a new carrier, if their packets must first visit one whose speaker is down.",
-)
+@LIMITS.stated("decisions/connections/__init__.py", "Limits")
 def new_carrier_behind_an_absent_one(breach, world):
     """Packets pass from carrier to carrier in the order of their names."""
     if not _should_be_kept(breach, world):
@@ -342,11 +313,7 @@ def new_carrier_behind_an_absent_one(breach, world):
     )
 
 
-@LIMITS.stated(
-    "connections.md",
-    "Connections whose packets visit a node that has rebooted, if its service proxy starts before "
-    "its speaker.",
-)
+@LIMITS.stated("connections.md", "What still breaks")
 def rebooted_node_without_rules(breach, world):
     if not _should_be_kept(breach, world):
         return False
@@ -359,10 +326,7 @@ def rebooted_node_without_rules(breach, world):
     )
 
 
-@LIMITS.stated(
-    "connections.md",
-    "| as a rule | 5 s after its silence began |",
-)
+@LIMITS.stated("connections.md", "When a carrier is silent")
 def long_silence_of_a_carrier(breach, world):
     if not _should_be_kept(breach, world):
         return False
@@ -370,14 +334,14 @@ def long_silence_of_a_carrier(breach, world):
     return sum(min(span.ended, clock.now()) - span.began for span in silences) >= PASSING_ENDS_S
 
 
-@LIMITS.stated("connections.md", "| for an address that has only BGP | within a second,")
+@LIMITS.stated("connections.md", "When a carrier is silent")
 def silence_of_a_routed_carrier(breach, world):
     if not _should_be_kept(breach, world) or breach.workload.app.way is not Way.BGP:
         return False
     return not breach.connection.is_idle and bool(_today(world, breach.connection.node, *SILENT))
 
 
-@LIMITS.stated("connections.md", "| if it seems to be shutting down:")
+@LIMITS.stated("connections.md", "When a carrier is silent")
 def silence_of_a_carrier_that_seems_to_shut_down(breach, world):
     if not _should_be_kept(breach, world):
         return False

@@ -3,6 +3,10 @@
 ORIGIN decides between paths of one length. Unlike a longer path, it passes AS-path filters. Many
 routers also honour GRACEFUL_SHUTDOWN, and iBGP has the local preference. A router's own policy
 beats all three, so a node withholds its route wherever there is no doubt.
+
+After a router's restart, a backup carries the traffic if its node reconnects first. If several
+nodes send backups, they change to normal routes one after the other. Both can break connections. A
+summary is a backup only if the routes of all its Services are.
 """
 
 from __future__ import annotations

@@ -2,6 +2,11 @@
 
 Only a router knows whether it still has such a node's routes. So a node that would give way to
 one sends a *backup*: a route that the router uses only if it has no other.
+
+A node that is cut off hears no router either, so it adds no route, not even a backup. If only its
+gossip fails, it cannot tell that from the others' death, and advertises. Without any sign of a
+router, it waits until Kubernetes marks the other node as not ready. A node that is still booting
+sends no backup while the other is only unheard, or lacks the API server.
 """
 
 from __future__ import annotations

@@ -12,6 +12,10 @@ the routers would drop the routes that they have kept for it.
 A speaker stores nothing on its node. So a restart makes it forget which addresses an interface
 served before it lost its carrier, and that the node runs no service proxy. The other speakers keep
 gossiping both facts until it is back and has finished starting.
+
+A starting speaker skips the check of the service proxy if no node has its port open, or if it gave
+up on that port before its restart. It skips that of the Pod network if another node works without
+routes to remote Pods. Without gossip, or beside MetalLB's speakers, it skips all.
 """
 
 from __future__ import annotations

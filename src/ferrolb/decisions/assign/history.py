@@ -1,4 +1,10 @@
-"""What Services have had: their addresses and named pools, and who gets those addresses back."""
+"""What Services have had: their addresses and named pools, and who gets those addresses back.
+
+A Service does not get its last address back if it names another pool, or names none and that
+address's pool has `autoAssign: false`. Nor does it if only its annotation remembers the address and
+a pool of higher priority can serve it, or if it is recreated without the annotation and with
+another sharing key or request. `ferrolb plan` sees the annotations, but not this memory.
+"""
 
 from __future__ import annotations
 

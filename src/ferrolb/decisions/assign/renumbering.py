@@ -2,6 +2,8 @@
 
 The new addresses follow from the pools and the Service's status alone, so a controller that starts
 after the change finds the same ones.
+
+Of several /64 subnets, the one most like the old prefix is used, so a public address stays public.
 """
 
 from __future__ import annotations

@@ -1,4 +1,11 @@
-"""Parses `ferrolb.io/reserve`, which keeps addresses of a pool for Services by name."""
+"""Parses `ferrolb.io/reserve`, which keeps addresses of a pool for Services by name.
+
+A line is `namespace/name = addresses`; case, spaces, blank lines and comments do not matter. A
+Service that is listed repeatedly gets the addresses of all its lines, or as many of a family as its
+`address-count` says. An unreadable line keeps its last valid version; without one, its Service
+stays pending. An IPv6 address outside the pool gets the pool's prefix, and any other is ignored. If
+two pools list a Service, the older one's reservation applies.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,11 @@ Service then represents the rest. So each piece of a takeover begins with an eva
 notices if the owner has returned, and the speaker does other work between the pieces.
 
 A batch only puts evaluations off. Each Service is evaluated when it leaves, for whatever reason.
+
+Some addresses need a decision of their own first, and so move more slowly: those with a placement,
+shared ones whose Services need different nodes, `Local` ones with terminating Pods, and those whose
+next node is starting or in maintenance. All do while a node reports a failed interface or does not
+serve, if the owner answers a probe, or if only a client can be the witness.
 """
 
 from __future__ import annotations

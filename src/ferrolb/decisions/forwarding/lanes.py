@@ -1,4 +1,9 @@
-"""The addresses that the forwarding check looks at, and their ways through a node."""
+"""The addresses that the forwarding check looks at, and their ways through a node.
+
+A *lane* is an interface, an IP family, and whether the Service's Pods are *local*, *remote* or
+*both*. Endpoints on the host's network have their own lanes. Any Service that passes steadily
+*clears* its lane. A cleared *remote* lane also clears *both*, and *both* clears *local*.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Finds the interfaces behind which a node reaches the routers of its L2Advertisements."""
+"""Finds the interfaces behind which a node reaches the routers of its L2Advertisements.
+
+The choices are, in order: the only listed interface that the node has; any allowed one with an
+address in the router's subnet; the only listed one without an address. If advertisements name
+different routers for one address and interface, the first by name wins.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,9 @@ While an address moves between nodes, both claim it by ARP or NDP for some secon
 reported only if the same host claims the address again after `CONFIRM_S`, unasked or in reply to a
 probe. A host that had the address all along may stay silent until asked, so each newly announced
 address is probed once.
+
+The address is not defended (RFC 5227 section 2.4), because the other host may be its rightful new
+owner. A Neighbor Solicitation from the address is no claim: any node's service proxy may send one.
 """
 
 from __future__ import annotations

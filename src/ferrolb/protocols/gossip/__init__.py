@@ -21,6 +21,9 @@ exchange of all state every 30 s are memberlist's. These differences are compati
   gossip: a host with the key can invent thousands, and hide the death of a real one.
 
 Sequence numbers begin at random, so an ack cannot be forged without seeing the ping.
+
+memberlist's labels, delegates, DNS names and protocol version 1 are left out; MetalLB uses none. An
+attacker can replay captured datagrams, with limited effect.
 """
 
 from __future__ import annotations

@@ -10,6 +10,9 @@ process does not cast suspicion on the restarted one.
 
 A member reports a crash four times, 20 ms apart, each time to at most 256 randomly chosen members.
 Ordinary gossip informs the others.
+
+A proxy between the nodes can send a FIN too. The member then refutes the report, and the others
+ignore its FINs until it restarts.
 """
 
 from __future__ import annotations

@@ -1,4 +1,12 @@
-"""BFD for the routers whose BGPPeer names a profile (RFC 5882)."""
+"""BFD for the routers whose BGPPeer names a profile (RFC 5882).
+
+Without `ebgpMultiHop`, a session follows a router that sends the other kind of packets: an iBGP
+router on the link that sends multihop ones, as BIRD does, or an adjacent one behind a gateway that
+sends single-hop ones. A passive router sends nothing first, and so cannot cause that.
+
+An adjacent router may send from another address than `peerAddress`, as with CARP or VRRP. Its
+packets are recognized by their discriminator, except with multihop or `passiveMode`.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,10 @@
 
 The kubelet updates the Node. The environment of a running Pod keeps the former address, and so
 may its status.
+
+The speaker waits until the old address is gone from both the interface and the Node's status, and
+then takes the Node's first of the same family. It ignores changes if `--ml-bindaddr` was never in
+that status. Other speakers accept the new address within 15 s, MetalLB's in a minute or two.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Who gets a reserved address: the table of docs/reservations.md."""
+"""Who gets a reserved address: the rules in `decisions.config.reservations`."""
 
 import pytest
 from tests.support.builders import make_service

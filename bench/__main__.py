@@ -111,7 +111,7 @@ own go to the folder of --results, as its timelines always do.
 @click.option(
     "--page",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Write the benchmarks' page here, with measurements.md beside it, instead of the manual.",
+    help="Write the benchmarks' page here, instead of the manual.",
 )
 @click.option(
     "--results",

@@ -1,4 +1,9 @@
-"""Counts BFD flaps in long runs. `steady` prints JSON lines, of which `page` makes a table."""
+"""Counts BFD flaps in long runs. `steady` prints JSON lines, of which `page` makes a table.
+
+`python -m bench.bfd steady STRAIN` runs for 30 to 60 minutes, while all routes change twice a
+minute. The strains are `loss` (5 % each way), `limit` (a CPU limit of 100m, with 1,000 Services)
+and `busy` (all cores busy, with 2,000 Services and 50 ms x 3).
+"""
 
 import json
 import os

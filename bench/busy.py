@@ -1,4 +1,11 @@
-"""The cases in which many addresses move, or CPU is scarce."""
+"""The cases in which many addresses move, or CPU is scarce.
+
+One of three nodes dies, and each survivor has up to 65 Services of its own. MetalLB always has its
+defaults. `many` takes the CPU of the busier survivor, without a quota, and `thousand` repeats one
+of its failovers. `busy` repeats those at 100m five times. Its replaced Pod is a new bridge port, as
+on OVN-Kubernetes, and a changed EndpointSlice; the CPU at rest is subtracted. At 20m, a speaker's
+work at rest already takes much of the quota.
+"""
 
 import time
 from contextlib import ExitStack

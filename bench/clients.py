@@ -2,6 +2,10 @@
 
 Each connection has a source port of its own, because a node sends a reused port to the same dead
 Pod.
+
+Traefik has its defaults, behind a `Local` Service. FerroLB has two controllers, whose leader is on
+the announcing node. Only the rows that name `--drop-dead-endpoints` have a labelled Service;
+MetalLB ignores the label.
 """
 
 import json

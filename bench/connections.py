@@ -1,4 +1,8 @@
-"""The case `connections`: what restarts, crashes and moves do to connections in use."""
+"""The case `connections`: what restarts, crashes and moves do to connections in use.
+
+The throughput compares a direct connection with one that a second node forwards, for upload or
+download, whichever is worse.
+"""
 
 import asyncio
 import json
@@ -190,7 +194,7 @@ class _Events:
         self._ask(lambda api: api.patch(NODES.path(None, node), {"metadata": mark}))
 
     def _ask_for_failback(self) -> None:
-        """With the policy `Local`, FerroLB's default is to leave an address where it is."""
+        """Make the address return, even if it is pinned to its present node."""
         path = L2_ADVERTISEMENTS.path(DEFAULT_NAMESPACE, "on-link")
         failback: JsonObject = {"annotations": {"ferrolb.io/failback": "immediate"}}
         self._ask(lambda api: api.patch(path, {"metadata": failback}))

@@ -1,4 +1,7 @@
-"""The case `controller`: it assigns all addresses, restarts, and assigns single ones."""
+"""The case `controller`: it assigns all addresses, restarts, and assigns single ones.
+
+CPU time and writes are measured until the controller is idle. Rejected writes count too.
+"""
 
 import asyncio
 from typing import Final

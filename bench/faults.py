@@ -1,4 +1,10 @@
-"""The case `failover`: the owner of an address stops, is killed, or dies with its node."""
+"""The case `failover`: the owner of an address stops, is killed, or dies with its node.
+
+The time runs from the fault until the switch sees another node's first announcement. For a death,
+the lab cuts the node's link and then kills its speaker. Around a SIGTERM, a client sends an ARP
+request every millisecond. FerroLB has `--restart-grace=0`, or the address would stay on a node
+whose speaker stops.
+"""
 
 from bench.labs import NO_GRACE, PHYSICAL, lab_of, record_breaches
 from bench.programs import BenchError

@@ -1,6 +1,9 @@
 """A speaker in a large cluster, on a real API server, beside MetalLB's: both see the same changes.
 
 FerroLB's speaker runs on n1; MetalLB's on n2, or else another of ours. The other Nodes are objects.
+
+After an outage, watches can resume; after a restart, most must begin with a new list. Traffic
+includes the overhead of TLS and TCP.
 """
 
 import asyncio

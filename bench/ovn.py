@@ -1,4 +1,10 @@
-"""The case `ovn`: what `--keep-connections` costs on OVN, where the speaker copies conntrack."""
+"""The case `ovn`: what `--keep-connections` costs on OVN, where the speaker copies conntrack.
+
+The owner and its successor each have the connections in conntrack. A client sends an ARP request
+every 5 ms. The failover is the longest time without a reply after the owner's cable is pulled, with
+`--failover-time=0.3s`. For the rows "during a copy", the speaker's rules are deleted first. The
+memory does not include the kernel's sets.
+"""
 
 import json
 import subprocess

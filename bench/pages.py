@@ -1,7 +1,7 @@
 """Write every figure of the manual from the committed samples. Part of `make docs`."""
 
+import re
 import zlib
-from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Final, Self
@@ -10,34 +10,30 @@ import click
 import msgspec
 
 from bench import saved, tables
+from bench.origins import to_caveat, to_origins
 from bench.planned import results as planned_results
 from bench.planned import table as planned_table
 from bench.programs import ROOT
 from bench.readme import with_figures
 from bench.rows import SECTIONS
+from bench.trial import Product
 from bench.trouble import results as trouble_results
 from bench.trouble import table as trouble_table
 from bench.trouble.chart import to_chart
 from bench.trouble.rows import ROWS
-from bench.versions import MixedVersionsError
+from bench.versions import MixedVersionsError, Version, only_name
 
-_TEMPLATES: Final = Path(__file__).parent
-_HEAD: Final = "<!-- `make docs` writes this page from bench/{template} and the samples. -->\n\n"
-_LATER: Final = (
-    "\nMeasured later: {cases}, with FerroLB {ferrolb.name}, MetalLB {metallb}, "
-    "{python} and {kubernetes}, on {machine[cores]} cores of {machine[cpu]} and {machine[kernel]}. "
-    "Other programs kept {others_cores:.2f} cores busy."
-)
+_TEMPLATE: Final = Path(__file__).with_name("benchmarks.md")
+_HEAD: Final = "<!-- `make docs` writes this page from bench/benchmarks.md and the samples. -->\n\n"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Samples:
-    """All that the pages show."""
+    """All that the manual shows."""
 
     run: saved.Run
     trouble: trouble_results.Results
     planned: list[planned_results.Sample]
-    earlier_planned: list[planned_results.Sample]
 
     @classmethod
     def published(cls) -> Self:
@@ -45,34 +41,57 @@ class Samples:
             run=saved.Run.read(saved.PUBLISHED),
             trouble=trouble_results.Results(trouble_results.PUBLISHED),
             planned=planned_results.Results(planned_results.PUBLISHED).read(),
-            earlier_planned=planned_results.Results(planned_results.EARLIER).read(),
         )
 
     def checksum(self) -> int:
         """Return a number that changes with any sample, also one that moves no median."""
         samples = [self.run.done[step] for step in sorted(self.run.done)]
-        others = [self.trouble.samples, self.planned, self.earlier_planned]
-        return zlib.crc32(msgspec.json.encode([samples, *others]))
+        return zlib.crc32(msgspec.json.encode([samples, self.trouble.samples, self.planned]))
+
+    def versions_apart(self) -> dict[str, Version]:
+        """Return FerroLB's version in each measured case that has a file of its own.
+
+        Raises:
+            MixedVersionsError: a case has several versions of one product.
+        """
+        found = {}
+        for product in Product:
+            of_trouble = [one.version for one in self.trouble.samples if one.product is product]
+            of_planned = planned_table.versions_of(self.planned, product)
+            for case, versions in (("trouble", of_trouble), ("planned", of_planned)):
+                only_name(versions, table=f"the table of `{case}`")
+                if versions and product is Product.FERROLB:
+                    found[case] = versions[0]
+        return found
 
 
 def to_pages(samples: Samples, page: Path) -> dict[Path, str]:
-    """Return the text of the benchmarks' page, and of `measurements.md` beside it."""
-    run = samples.run
-    fields = {
-        **asdict(run.circumstances),
+    """Return the text of the benchmarks' page."""
+    run, apart = samples.run, samples.versions_apart()
+    template = _TEMPLATE.read_text(encoding="utf-8")
+    details = {case: tables.detail_table(run, case) for case in SECTIONS}
+    text = template.format(
         **asdict(run.circumstances.sizes),
-        **_effort([done for done in run.done.values() if not done.circumstances]),
-        "later": "".join(_later_cases(run)),
-        "checksum": samples.checksum(),
-        "headlines": tables.headline_table(run),
-        "tables": {case: tables.detail_table(run, case) for case in SECTIONS},
-        "trouble": trouble_table.to_table(samples.trouble, list(ROWS)),
-        "trouble_versions": trouble_table.to_versions(samples.trouble),
-        "planned": planned_table.to_parts(samples.planned, samples.earlier_planned),
-        "planned_versions": planned_table.to_versions(samples.planned),
-    }
-    paths = {"benchmarks.md": page, "measurements.md": page.with_name("measurements.md")}
-    return {path: _fill(template, fields) for template, path in paths.items()}
+        minutes=round(sum(done.took_s for done in run.done.values()) / 60, -1),
+        checksum=samples.checksum(),
+        origins=to_origins(run, apart),
+        headlines=tables.headline_table(run),
+        tables=details,
+        other_losses="\n\n".join(details[case] for case in SECTIONS if f"[{case}]" not in template),
+        trouble=trouble_table.to_table(samples.trouble, trouble_table.differing(samples.trouble)),
+        trouble_runs=trouble_table.to_runs(samples.trouble),
+        trouble_caveat=to_caveat(apart.get("trouble")),
+        planned=planned_table.to_summary(samples.planned),
+        planned_caveat=to_caveat(apart.get("planned")),
+    )
+    return {page: _HEAD + re.sub(r" *\n\n+", "\n\n", text)}
+
+
+def to_all_tables(samples: Samples) -> str:
+    """Return every figure, also those that the page leaves out."""
+    ordinary = tables.to_tables(samples.run, SECTIONS)
+    trouble = trouble_table.to_table(samples.trouble, list(ROWS))
+    return "\n\n".join([ordinary, trouble, *planned_table.to_parts(samples.planned).values()])
 
 
 def to_manual(samples: Samples) -> dict[Path, str]:
@@ -90,32 +109,13 @@ def write(texts: dict[Path, str]) -> None:
         path.write_text(text, encoding="utf-8")
 
 
-def _fill(template: str, fields: dict[str, object]) -> str:
-    text = _HEAD + (_TEMPLATES / template).read_text(encoding="utf-8")
-    return text.format(template=template, **fields)
-
-
-def _later_cases(run: saved.Run) -> Iterator[str]:
-    """Yield a line for each group of cases that was measured apart from the others."""
-    later = [case for case in SECTIONS if run.circumstances_of(case) != run.circumstances]
-    while later:
-        own = run.circumstances_of(later[0])
-        cases = [case for case in later if run.circumstances_of(case) == own]
-        later = [case for case in later if case not in cases]
-        steps = [done for step, done in run.done.items() if step.case in cases]
-        names = ", ".join(f"`{case}`" for case in cases)
-        yield _LATER.format(cases=names, **asdict(own), **_effort(steps))
-
-
-def _effort(steps: Sequence[saved.Done]) -> dict[str, float]:
-    took_s = sum(done.took_s for done in steps)
-    others_s = sum(done.others_cores * done.took_s for done in steps)
-    return {"minutes": took_s / 60, "others_cores": others_s / took_s if took_s else 0}
-
-
 @click.command(help=__doc__)
 @click.option("--check", is_flag=True, help="Write nothing, and fail if a file is outdated.")
-def main(*, check: bool) -> None:
+@click.option("--all", "prints_all", is_flag=True, help="Write nothing, and print every figure.")
+def main(*, check: bool, prints_all: bool) -> None:
+    if prints_all:
+        click.echo(to_all_tables(Samples.published()))
+        return
     try:
         texts = to_manual(Samples.published())
     except MixedVersionsError as error:

@@ -1,4 +1,7 @@
-"""The case `pods`: speakers at rest on real nodes, installed as users install them."""
+"""The case `pods`: speakers at rest on real nodes, installed as users install them.
+
+The working set includes cached files of the image, which the kernel can reclaim.
+"""
 
 import time
 from pathlib import Path

@@ -1,4 +1,10 @@
-"""Runs one case under py-spy, and shows where FerroLB's programs spend their time."""
+"""Runs one case under py-spy, and shows where FerroLB's programs spend their time.
+
+py-spy samples all processes from outside. cProfile would need a hook in each program, slow every
+call, and lose the data of a killed speaker. `make profile ARGS="speakers --phase start"` needs
+root, and saves the stacks in `build/profile`. Sampling costs CPU, so do not compare that run's
+figures with others.
+"""
 
 import os
 import re

@@ -64,12 +64,10 @@ def _rows(run: Run, planned: Sequence[Sample]) -> Iterator[list[str]]:
 
 
 def _mark(run: Run, case: str) -> str:
-    """Name FerroLB's version if it is not that of the table's head."""
-    own = run.circumstances_of(case).ferrolb.name
-    is_measured = any(step.case == case for step in run.done)
-    return (
-        f" ({own})" if is_measured and own != run.circumstances_of(_CASES[0]).ferrolb.name else ""
-    )
+    """Name the commit if its code is not that of the table's head."""
+    commit = run.commit_of(case)
+    is_other = run.circumstances_of(case).ferrolb != run.circumstances_of(_CASES[0]).ferrolb
+    return f" (commit {commit})" if commit and is_other else ""
 
 
 def _row(label: str, ours: Sequence[float], theirs: Sequence[float], *, unit: str) -> list[str]:

@@ -1,4 +1,7 @@
-"""The case `reservations`: what it costs the controller if half of the Services have one."""
+"""The case `reservations`: what it costs the controller if half of the Services have one.
+
+Each run has a new cluster, and starts with all Services pending. Every second run has reservations.
+"""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""The rows of the pages' tables, by case."""
+"""The rows of the page's tables, by case."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -19,6 +19,8 @@ class Row:
     """Where the cost lies, according to a profile. It is shown if MetalLB wins."""
     is_control: bool = False
     """It describes the machine, so it has no ratio."""
+    is_minor: bool = False
+    """The page shows it only if MetalLB wins."""
 
 
 class Section(NamedTuple):
@@ -26,12 +28,12 @@ class Section(NamedTuple):
 
     title: str
     anchor: str
-    """Of the heading in `measurements.md` that has the method."""
+    """Of the heading in `benchmarks.md` that has the method."""
     rows: list[Row]
 
 
 _WRITES: Final = "Counting a repeat in an earlier speaker's Event takes extra writes."
-_BREACHES: Final = Row("breaches", "breaches of [the invariants](lab.md#measuring)")
+_BREACHES: Final = Row("breaches", "breaches of the lab's invariants", is_minor=True)
 
 _WAYS: Final = {
     "local": "`Local`",
@@ -45,38 +47,54 @@ _WAYS: Final = {
 def _death_rows(role: str, who: str) -> Iterator[Row]:
     for way, name in _WAYS.items():
         yield Row(f"{role}_{way}_failed", f"{who} dies; {name}")
-        yield Row(f"{role}_{way}_s", "the last of them began after", "s")
+        yield Row(
+            f"{role}_{way}_s", f"{who} dies; {name}: until the last failure", "s", is_minor=True
+        )
 
 
 def _many_rows(family: str, name: str) -> Iterator[Row]:
     for count in MANY:
-        services = f"{name}, {count:,}"
-        yield Row(f"{family}_{count}_s", f"{services}: until the last has moved", "s")
-        yield Row(f"{family}_{count}_100m_s", f"{services}: at 100m", "s")
-        yield Row(f"{family}_{count}_cpu_s", f"{services}: CPU, with the reports", "s")
-    yield Row(f"{family}_needless", f"{name}: addresses that left a living node")
+        services = f"{count:,} {name}"
+        yield Row(
+            f"{family}_{count}_s", f"{services}: until the last has moved", "s", is_minor=True
+        )
+        yield Row(f"{family}_{count}_100m_s", f"{services}: at 100m", "s", is_minor=True)
+        yield Row(f"{family}_{count}_cpu_s", f"{services}: a survivor's CPU", "s", is_minor=True)
+    yield Row(f"{family}_needless", f"{name}: addresses that left a living node", is_minor=True)
 
 
 SECTIONS: Final = {
     "failover": Section(
         "Failover, `--failover-time=0.3s`",
-        "failover",
+        "many-addresses",
         [
-            Row("crash_ms", "the node dies", "ms"),
-            Row("kill_ms", "`--restart-grace=0`: the speaker is killed", "ms"),
-            Row("stop_ms", "`--restart-grace=0`: after SIGTERM, no answer for", "ms"),
-            Row("overlap_ms", "`--restart-grace=0`: after SIGTERM, two answers for", "ms"),
+            Row("crash_ms", "the node dies", "ms", is_minor=True),
+            Row("kill_ms", "`--restart-grace=0`: the speaker is killed", "ms", is_minor=True),
+            Row(
+                "stop_ms", "`--restart-grace=0`: after SIGTERM, no answer for", "ms", is_minor=True
+            ),
+            Row(
+                "overlap_ms",
+                "`--restart-grace=0`: after SIGTERM, two answers for",
+                "ms",
+                is_minor=True,
+            ),
             _BREACHES,
         ],
     ),
     "forwarding": Section(
         "The forwarding check, 500 addresses",
-        "the-forwarding-check",
+        "ordinary-trouble",
         [
             Row("off_s", "forwarding is switched off, until all are served", "s"),
             Row("dropped_s", "a firewall drops packets, until all are served", "s"),
-            Row("cpu_share", "a speaker's CPU at rest, with one address", "%"),
-            Row("unchecked_cpu_share", "the same with `--forwarding-check=off`", "%"),
+            Row("cpu_share", "a speaker's CPU at rest, with one address", "%", is_minor=True),
+            Row(
+                "unchecked_cpu_share",
+                "CPU at rest with `--forwarding-check=off`",
+                "%",
+                is_minor=True,
+            ),
         ],
     ),
     "death": Section(
@@ -105,32 +123,38 @@ SECTIONS: Final = {
     "thousand": Section(
         "A node with 1,000 IPv4 addresses dies repeatedly, `--failover-time=0.3s`",
         "many-addresses",
-        [Row("last_s", "until the last has moved", "s")],
+        [Row("last_s", "until the last has moved", "s", is_minor=True)],
     ),
     "busy": Section(
         "Busy nodes, `--failover-time=3s`",
-        "busy-and-virtual-nodes",
+        "many-addresses",
         [
-            Row("move_20_100m_s", "100m: a dead node's 20 addresses move", "s"),
-            Row("move_70_100m_s", "100m: 70 move", "s"),
-            Row("move_330_100m_s", "100m: 330 move", "s"),
-            Row("needless_100m", "100m: addresses that left a living node"),
-            Row("move_20_20m_s", "20m: 20 move", "s"),
-            Row("move_70_20m_s", "20m: 70 move", "s"),
-            Row("needless_20m", "20m: addresses that left a living node"),
+            Row("move_20_100m_s", "100m: a dead node's 20 addresses move", "s", is_minor=True),
+            Row("move_70_100m_s", "100m: 70 move", "s", is_minor=True),
+            Row("move_330_100m_s", "100m: a dead node's 330 addresses move", "s"),
+            Row("needless_100m", "100m: addresses that left a living node", is_minor=True),
+            Row("move_20_20m_s", "20m: 20 move", "s", is_minor=True),
+            Row("move_70_20m_s", "20m: a dead node's 70 addresses move", "s"),
+            Row("needless_20m", "20m: addresses that left a living node", is_minor=True),
             Row("pod_cpu_ms", "200 Services: CPU for a replaced Pod", "ms"),
-            Row("cpu_share", "200 Services: CPU at rest", "%"),
+            Row("cpu_share", "200 Services: CPU at rest", "%", is_minor=True),
         ],
     ),
     "starved": Section(
         "20m for {starved_seconds} s, 200 Services",
-        "busy-and-virtual-nodes",
-        [Row("moved", "addresses moved"), Row("pods", "Pods replaced", is_control=True)],
+        "many-addresses",
+        [
+            Row("moved", "addresses moved", is_minor=True),
+            Row("pods", "Pods replaced", is_control=True, is_minor=True),
+        ],
     ),
     "virtual": Section(
         "At rest, {rest_services} Services, `--failover-time=3s`",
-        "busy-and-virtual-nodes",
-        [Row("cpu_share", "CPU", "%"), Row("packets_per_s", "packets a second")],
+        "speakers-at-rest",
+        [
+            Row("cpu_share", "CPU", "%", is_minor=True),
+            Row("packets_per_s", "packets a second", is_minor=True),
+        ],
     ),
     "clients": Section(
         "New connections that fail, of 700 in 70 s",
@@ -142,78 +166,98 @@ SECTIONS: Final = {
         "open-connections",
         [
             Row("rollout_broken", "the speakers restart in turn"),
-            Row("crash_broken", "the speaker crashes, and starts at once"),
-            Row("long_crash_broken", "it crashes, and starts after 10 s"),
+            Row("crash_broken", "the speaker crashes, and starts at once", is_minor=True),
+            Row("long_crash_broken", "the speaker crashes, and starts after 10 s"),
             Row("maintenance_broken", "the node goes into maintenance"),
             Row("return_broken", "`failback=immediate`: the node returns from maintenance"),
             Row("leave_broken", "BGP: one of three nodes leaves"),
             Row("join_broken", "BGP: it joins"),
             Row("pause_ms", "longest pause of an unbroken one", "ms"),
-            Row("control_ms", "control: the same while nothing happens", "ms", is_control=True),
+            Row(
+                "control_ms",
+                "control: the same while nothing happens",
+                "ms",
+                is_control=True,
+                is_minor=True,
+            ),
             Row("kept_broken", "`--keep-connections`: broken in all seven events"),
             Row("kept_pause_ms", "`--keep-connections`: longest pause", "ms"),
             Row("kept_loss_share", "`--keep-connections`: throughput lost after a move", "%"),
-            Row("kept_connect_ratio", "`--keep-connections`: a handshake, times a plain host's"),
+            Row(
+                "kept_connect_ratio",
+                "`--keep-connections`: a handshake, times a plain host's",
+                is_minor=True,
+            ),
         ],
     ),
     "ovn": Section(
         "OVN, {tracked:,} tracked connections",
-        "connections-on-ovn",
+        "optional-features",
         [
             Row("cpu_share", "CPU at rest, of one core", "%"),
             Row("kept_cpu_share", "`--keep-connections`: CPU at rest, of one core", "%"),
             Row("rss_mb", "memory", "MB"),
             Row("kept_rss_mb", "`--keep-connections`: memory", "MB"),
-            Row("arp_ms", "slowest ARP reply", "ms"),
-            Row("kept_arp_ms", "`--keep-connections`: slowest ARP reply, during a copy", "ms"),
-            Row("failover_s", "failover", "s"),
-            Row("kept_failover_s", "`--keep-connections`: failover, during a copy", "s"),
+            Row("arp_ms", "slowest ARP reply", "ms", is_minor=True),
+            Row(
+                "kept_arp_ms",
+                "`--keep-connections`: slowest ARP reply, during a copy",
+                "ms",
+                is_minor=True,
+            ),
+            Row("failover_s", "failover", "s", is_minor=True),
+            Row(
+                "kept_failover_s",
+                "`--keep-connections`: failover, during a copy",
+                "s",
+                is_minor=True,
+            ),
         ],
     ),
     "replies": Section(
         "Replies: the cost of `reply-via`",
-        "replies",
+        "optional-features",
         [
             Row("upload_loss_share", "overhead for uploads", "%"),
             Row("download_loss_share", "overhead for downloads", "%"),
-            Row("connect_share", "extra time for a handshake", "%"),
-            Row("connect_us", "the same, as a time", "µs"),
+            Row("connect_share", "extra time for a handshake", "%", is_minor=True),
+            Row("connect_us", "the same, as a time", "µs", is_minor=True),
         ],
     ),
     "controller": Section(
         "Controller, {services:,} Services",
-        "controller",
+        "many-services",
         [
             Row("all_s", "all get their addresses", "s"),
             Row("all_cpu_s", "CPU to assign all addresses", "s"),
-            Row("all_writes", "writes for that"),
+            Row("all_writes", "writes for that", is_minor=True),
             Row("peak_rss_mb", "peak memory", "MB"),
             Row("restart_cpu_s", "CPU for a restart", "s"),
-            Row("restart_writes", "writes for a restart"),
+            Row("restart_writes", "writes for a restart", is_minor=True),
             Row("address_p50_ms", "a new Service until its address, p50", "ms"),
-            Row("address_p99_ms", "a new Service until its address, p99", "ms"),
-            Row("after_delete_ms", "the same after a deletion, p50", "ms"),
+            Row("address_p99_ms", "a new Service until its address, p99", "ms", is_minor=True),
+            Row("after_delete_ms", "a new Service after a deletion, until its address, p50", "ms"),
         ],
     ),
     "reservations": Section(
         "Reservations for half of {services:,} Services",
-        "reservations",
+        "many-services",
         [
-            Row("time_ratio", "assignment time with reservations, as a ratio"),
-            Row("cpu_ratio", "CPU time, as a ratio"),
+            Row("time_ratio", "assignment time with reservations, as a ratio", is_minor=True),
+            Row("cpu_ratio", "CPU time, as a ratio", is_minor=True),
         ],
     ),
     "takeover": Section(
         "Standby, {standby_services:,} Services",
-        "a-standby-takes-over",
+        "optional-features",
         [
             Row("takeover_s", "a standby's takeover", "s"),
-            Row("cpu_s", "CPU for that", "s"),
+            Row("cpu_s", "CPU for that", "s", is_minor=True),
         ],
     ),
     "arrival": Section(
         "Speakers, {services:,} Services: durations",
-        "speakers-with-many-services",
+        "many-services",
         [
             Row(
                 "arp_ms",
@@ -222,7 +266,13 @@ SECTIONS: Final = {
                 reason="Replies mostly wait for a free CPU core. They also wait for the speaker "
                 "to finish its current task or garbage collection.",
             ),
-            Row("control_ms", "control: longest delay of an idle process", "ms", is_control=True),
+            Row(
+                "control_ms",
+                "control: longest delay of an idle process",
+                "ms",
+                is_control=True,
+                is_minor=True,
+            ),
             Row(
                 "start_s",
                 "time to announce everything after a start",
@@ -234,7 +284,7 @@ SECTIONS: Final = {
     ),
     "speakers": Section(
         "Speakers, {services:,} Services",
-        "speakers-with-many-services",
+        "many-services",
         [
             Row("rss_mb", "memory", "MB"),
             Row("move_s", "`--restart-grace=0`: half of the addresses move", "s"),
@@ -248,6 +298,7 @@ SECTIONS: Final = {
                 "move_writes",
                 "`--restart-grace=0`: writes for the move",
                 reason=_WRITES,
+                is_minor=True,
             ),
             Row(
                 "start_cpu_s",
@@ -261,7 +312,7 @@ SECTIONS: Final = {
     ),
     "bgp": Section(
         "BGP, {routes:,} Services",
-        "bgp",
+        "many-services",
         [
             Row("p50_ms", "a new Service until its route, p50", "ms"),
             Row(
@@ -270,13 +321,14 @@ SECTIONS: Final = {
                 "ms",
                 reason="Most CPU time goes to API requests and watch events. The slowest samples "
                 "also wait for the API server or a core.",
+                is_minor=True,
             ),
             Row("start_s", "a speaker starts, until the last route", "s"),
         ],
     ),
     "bfd": Section(
         "BFD, 50 ms x 3",
-        "bfd",
+        "optional-features",
         [
             Row("cpu_share", "CPU for 8 sessions", "%"),
             Row("private_mb", "private memory of the BFD process", "MB"),
@@ -290,12 +342,12 @@ SECTIONS: Final = {
         [
             Row("start_cpu_s", "start: CPU", "s"),
             Row("start_api_kb", "start: API traffic", "kB"),
-            Row("slices_cpu_s", "other Services' endpoints change: CPU", "s"),
-            Row("slices_api_kb", "the same: API traffic", "kB"),
-            Row("heartbeats_cpu_s", "Nodes send heartbeats: CPU", "s"),
-            Row("heartbeats_api_kb", "the same: API traffic", "kB"),
-            Row("labels_cpu_s", "unused labels change: CPU", "s"),
-            Row("labels_api_kb", "the same: API traffic", "kB"),
+            Row("slices_cpu_s", "other Services' endpoints change: CPU", "s", is_minor=True),
+            Row("slices_api_kb", "endpoints change: API traffic", "kB"),
+            Row("heartbeats_cpu_s", "Nodes send heartbeats: CPU", "s", is_minor=True),
+            Row("heartbeats_api_kb", "Nodes send heartbeats: API traffic", "kB"),
+            Row("labels_cpu_s", "unused labels change: CPU", "s", is_minor=True),
+            Row("labels_api_kb", "unused labels change: API traffic", "kB", is_minor=True),
             Row("rss_mb", "memory", "MB"),
         ],
     ),
@@ -308,7 +360,8 @@ SECTIONS: Final = {
                 "outage_api_kb",
                 "API traffic after cut connections",
                 "kB",
-                reason="The speaker [lists everything again](api-client.md#when-the-api-is-away), "
+                reason="The speaker [lists everything again]"
+                "(troubleshooting.md#when-the-api-server-is-away), "
                 "in case etcd was restored. Most of the traffic is EndpointSlices.",
             ),
             Row("outage_cpu_s", "CPU after cut connections", "s"),
@@ -319,7 +372,7 @@ SECTIONS: Final = {
         "a-large-cluster",
         [
             Row("restart_api_kb", "API traffic after a restart", "kB"),
-            Row("restart_cpu_s", "CPU after a restart", "s"),
+            Row("restart_cpu_s", "CPU after a restart", "s", is_minor=True),
         ],
     ),
     "rest": Section(
@@ -338,7 +391,7 @@ SECTIONS: Final = {
     ),
     "pods": Section(
         "Speaker Pods, 3 nodes",
-        "as-pods",
+        "speakers-at-rest",
         [
             Row("cpu_share", "CPU at rest", "%"),
             Row("working_set_mib", "working set", "MiB"),
@@ -374,7 +427,7 @@ HEADLINES: Final = {
     "{outage_nodes:,} Nodes",
     ("restart", "restart_api_kb"): "the same after the API server restarts",
 }
-"""The rows of `benchmarks.md`: what users feel, won or lost. All others are in `measurements.md`.
+"""The first table of the page: what users feel, won or lost.
 
 By case and figure, a label that needs no section's title.
 """

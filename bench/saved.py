@@ -76,6 +76,10 @@ class Run:
         own = (done.circumstances for step, done in self.done.items() if step.case == case)
         return next(own, None) or self.circumstances
 
+    def commit_of(self, case: str) -> str | None:
+        """Return the commit on which a case was measured; None if it was not."""
+        return next((done.commit for step, done in self.done.items() if step.case == case), None)
+
     def with_cases_of(self, later: Run, steps: Collection[Step]) -> Run:
         """Return this run with these steps of another, in place of all steps of their cases."""
         cases = {step.case for step in steps}

@@ -2,6 +2,11 @@
 
 The case `speakers` does all three, and waits for the API writes. The case `arrival` takes only the
 two durations that vary most, so that it can be repeated more often.
+
+The controller is FerroLB's, also for MetalLB's speakers, and FerroLB has `--restart-grace=0`.
+Services are created 16 at a time. The status objects are deleted before the start. The clock stops
+at the last announcement, and the CPU time at the last write. The control row shows how late an idle
+process wakes on this machine.
 """
 
 import asyncio

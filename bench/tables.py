@@ -52,20 +52,24 @@ def to_tables(run: Run, cases: Collection[str]) -> str:
 
 
 def headline_table(run: Run) -> str:
-    """Return the rows of `benchmarks.md`."""
+    """Return the first table of the page."""
     lines = []
     for (case, figure), label in HEADLINES.items():
         line = _line(run, case, figure)
-        link = f"[{_with_sizes(label, run)}](measurements.md#{SECTIONS[case].anchor})"
-        link += _version_mark(run, case)
+        link = f"[{_with_sizes(label, run)}](#{SECTIONS[case].anchor})"
         lines.append(replace(line, row=replace(line.row, label=link)))
     return _table("less is better", lines) + _loss_reasons(lines)
 
 
 def detail_table(run: Run, case: str) -> str:
-    """Return the rows of a case that are no headlines."""
-    lines = [line for line in _lines(run, case) if (case, line.row.figure) not in HEADLINES]
-    return _table(_title(run, case), lines) + _loss_reasons(lines)
+    """Return the rows of a case that the page shows, except headlines; nothing if it has none."""
+    lines = [
+        line
+        for line in _lines(run, case)
+        if (case, line.row.figure) not in HEADLINES
+        and (not line.row.is_minor or line.winner is Product.METALLB)
+    ]
+    return _table(_title(run, case), lines) + _loss_reasons(lines) if lines else ""
 
 
 def values_of(run: Run, case: str, figure: str) -> tuple[list[float], list[float]]:
@@ -96,13 +100,7 @@ def table_row(cells: Sequence[str]) -> str:
 
 
 def _title(run: Run, case: str) -> str:
-    return _with_sizes(SECTIONS[case].title, run) + _version_mark(run, case)
-
-
-def _version_mark(run: Run, case: str) -> str:
-    """Name FerroLB's version if a case was measured later than the others."""
-    own = run.circumstances_of(case)
-    return "" if own == run.circumstances else f" ({own.ferrolb.name})"
+    return _with_sizes(SECTIONS[case].title, run)
 
 
 def _with_sizes(text: str, run: Run) -> str:

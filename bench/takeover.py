@@ -1,4 +1,7 @@
-"""The case `takeover`: from the leader's SIGTERM to its successor's first assignment."""
+"""The case `takeover`: from the leader's SIGTERM to its successor's first assignment.
+
+No Service requests an address or a pool; such requests would make the takeover slower.
+"""
 
 import asyncio
 import time

@@ -10,9 +10,6 @@ import msgspec
 PUBLISHED: Final = Path(__file__).with_name("results.jsonl")
 """The samples of the manual's tables. With them, one column can be measured without the others."""
 
-EARLIER: Final = PUBLISHED.with_name("earlier.jsonl")
-"""Runs of an earlier version with its defaults. They show how much the runs of a cell vary."""
-
 
 class Sample(msgspec.Struct, frozen=True, kw_only=True):
     """One run of one event in one column."""

@@ -10,24 +10,21 @@ from bench.planned.events import EVENTS
 from bench.planned.results import Sample
 from bench.planned.targets import APPLICATIONS, POLICIES, PROTOCOLS, Target
 from bench.tables import table_row
-from bench.trial import LEAST_RUNS, Product
-from bench.versions import Version, only_name
+from bench.trial import Product
+from bench.versions import Version
 
 
-def to_parts(samples: Sequence[Sample], earlier: Sequence[Sample] = ()) -> dict[str, str]:
+def to_parts(samples: Sequence[Sample]) -> dict[str, str]:
     return {
-        "IPv4": _table(samples, earlier, 4),
-        "IPv6": _table(samples, earlier, 6),
+        "IPv4": _table(samples, 4),
+        "IPv6": _table(samples, 6),
         "circumstances": "\n".join(_circumstances(samples)),
     }
 
 
-def to_versions(samples: Sequence[Sample]) -> str:
-    """Return the version of each product."""
-    table = "the table of `planned`"
-    return " and ".join(
-        f"{product} {only_name(versions_of(samples, product), table=table)}" for product in Product
-    )
+def to_summary(samples: Sequence[Sample]) -> str:
+    """Return the rows of IPv4 that have a loss, and how they were measured."""
+    return "\n".join([_table(samples, 4, only_losses=True), "", *_circumstances(samples)])
 
 
 def versions_of(samples: Sequence[Sample], product: Product) -> list[Version]:
@@ -52,20 +49,19 @@ def to_report(sample: Sample) -> str:
     return "\n".join(lines)
 
 
-def _table(samples: Sequence[Sample], earlier: Sequence[Sample], family: int) -> str:
-    columns = {COLUMNS[name].label: (samples, name) for name in _measured(samples) or COLUMNS}
-    if earlier:
-        name = only_name(versions_of(earlier, Product.FERROLB), table="the earlier runs")
-        columns[f"the defaults, a build after {name.partition('-')[0]}"] = (earlier, "defaults")
-    head = ["event", f"IPv{family}", *columns]
+def _table(samples: Sequence[Sample], family: int, *, only_losses: bool = False) -> str:
+    columns = _measured(samples) or list(COLUMNS)
+    head = ["event", f"IPv{family}", *(COLUMNS[name].label for name in columns)]
     lines = [table_row(head), "|---" * len(head) + "|"]
     for event, policy, protocol in product(reversed(EVENTS), POLICIES, PROTOCOLS):
         lost = partial(lost_requests, event=event, protocol=protocol, policy=policy, family=family)
         theirs = lost(samples, "metallb")
         cells = [
-            _cell(lost(own, name), theirs) if _runs(own, name, event) else "?"
-            for own, name in columns.values()
+            _cell(lost(samples, name), theirs) if _runs(samples, name, event) else "?"
+            for name in columns
         ]
+        if only_losses and set(cells) == {"0"}:
+            continue
         lines.append(table_row([EVENTS[event].label, f"{PROTOCOLS[protocol]}, `{policy}`", *cells]))
     return "\n".join(lines)
 
@@ -79,10 +75,10 @@ def _runs(samples: Sequence[Sample], column: str, event: str) -> list[Sample]:
 
 
 def _cell(totals: Sequence[int], theirs: Sequence[int]) -> str:
-    """Return the range of the runs, in bold if enough of them all lost more than MetalLB's."""
+    """Return the range of the runs, in bold if they all lost more than MetalLB's."""
     if not totals:
         return "not supported"
-    is_worse = min(len(totals), len(theirs)) >= LEAST_RUNS and min(totals) > max(theirs)
+    is_worse = bool(theirs) and min(totals) > max(theirs)
     return f"**{_span(totals)}**" if is_worse else _span(totals)
 
 

@@ -282,13 +282,13 @@ def _close_tcp(scene: Scene) -> None:
     time.sleep(_NOTICED_S)
 
 
-@_row("it is UDP only on all, and the speaker restarts")
+@_row("port 7946 is UDP only on all, and the speaker restarts")
 def _udp_only_restart(scene: Scene) -> None:
     _close_tcp(scene)
     scene.lab.fault("restart", OWNER)
 
 
-@_row("it gets closed on the owner")
+@_row("port 7946 gets closed on the owner")
 def _closed(scene: Scene) -> None:
     _nothing(scene)
     scene.lab.fault("gossip-partition", OWNER)
@@ -319,8 +319,8 @@ def _parted_move(scene: Scene) -> None:
 
 @_row(
     "the node is silent for 2 s",
-    cause="The measured version has a [failover time](failover.md#when-a-node-dies) of 0.3 s. "
-    "With today's default of 4.5 s, this row breaks nothing, and a death takes about 5 s.",
+    cause="The silence is longer than the [failover time](failover.md#when-a-node-dies). "
+    "With today's default, it breaks nothing.",
 )
 def _silence(scene: Scene) -> None:
     _nothing(scene)

@@ -9,7 +9,6 @@ from bench.trial import Product
 from bench.trouble.results import Harm, Outage, Results, Sample
 from bench.trouble.rows import ROWS
 from bench.trouble.scene import CONNECTIONS
-from bench.versions import only_name
 
 TOLERANCE_S: Final = 1.0
 
@@ -36,8 +35,18 @@ def to_table(results: Results, rows: Sequence[str]) -> str:
     return "\n\n".join("\n".join(part) for part in (lines, causes) if part)
 
 
-def to_versions(results: Results) -> str:
-    """Return a sentence for each product: its version, and how it was measured."""
+def differing(results: Results) -> list[str]:
+    """Return the rows in which one product is worse than the other, or that lack one."""
+    harms = {name: [median_harm(results.of(name, one)) for one in Product] for name in ROWS}
+    return [
+        name
+        for name, (ours, theirs) in harms.items()
+        if not (ours and theirs) or any(_worse(ours, theirs) + _worse(theirs, ours))
+    ]
+
+
+def to_runs(results: Results) -> str:
+    """Return a sentence for each product, on how it was measured."""
     return "\n".join(_circumstances(results, product) for product in Product)
 
 
@@ -71,8 +80,7 @@ def _texts(harm: Harm | None) -> list[str]:
 
 def _circumstances(results: Results, product: Product) -> str:
     samples = [sample for sample in results.samples if sample.product is product]
-    name = only_name((sample.version for sample in samples), table="the table of `trouble`")
     counts = [len(results.of(row, product)) for row in ROWS]
     runs = " to ".join(map(str, sorted({min(counts), max(counts)})))
     busy = mean(one.busy_cores / one.cores for one in samples) if samples else 0
-    return f"{product} {name}: runs of each row: {runs}; the CPU was {100 * busy:.0f} % busy."
+    return f"{product} has {runs} runs of each row, in which the CPU was {100 * busy:.0f} % busy."

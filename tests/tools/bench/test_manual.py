@@ -4,14 +4,14 @@ import json
 import re
 
 import pytest
-from bench import pages
+from bench import pages, saved
 from click.testing import CliRunner
 
 pytestmark = pytest.mark.manual
 
-README, BENCHMARKS, MEASUREMENTS = "README.md", "docs/benchmarks.md", "docs/measurements.md"
+README, BENCHMARKS = "README.md", "docs/benchmarks.md"
 CHART = "docs/images/ordinary-trouble.svg"
-FILES = (README, BENCHMARKS, MEASUREMENTS, CHART)
+FILES = (README, BENCHMARKS, CHART)
 
 
 def run(*words):
@@ -52,7 +52,7 @@ def death(line):
     ("samples", "change", "showing"),
     [
         ("results.jsonl", figure("rollout_broken"), {README, BENCHMARKS}),
-        ("results.jsonl", figure("dual_200_s"), {MEASUREMENTS}),
+        ("results.jsonl", figure("dual_200_s"), {BENCHMARKS}),
         ("planned/results.jsonl", reboots, {README, BENCHMARKS}),
         ("trouble/results.jsonl", death, {BENCHMARKS, CHART}),
     ],
@@ -66,12 +66,12 @@ def test_a_changed_sample_fails_the_check_until_each_place_shows_it(
 
     check = run("--check")
     assert check.exit_code == 1
-    assert {name for name in FILES if name in check.output} == {*showing, MEASUREMENTS}
+    assert {name for name in FILES if name in check.output} == {*showing, BENCHMARKS}
     assert texts(manual) == before
 
     assert (run().exit_code, run("--check").exit_code) == (0, 0)
     after = texts(manual)
-    assert {name for name in FILES if after[name] != before[name]} == {*showing, MEASUREMENTS}
+    assert {name for name in FILES if after[name] != before[name]} == {*showing, BENCHMARKS}
     assert all(after[name].count("777") > before[name].count("777") for name in showing)
 
 
@@ -119,7 +119,23 @@ def test_a_table_of_different_code_is_refused(manual, samples, change, table):
     assert texts(manual) == before
 
 
-def test_only_the_head_of_the_readmes_table_names_a_commit_and_nothing_a_date(manual):
+def test_the_page_names_a_commit_for_each_build_and_no_version_or_date(manual):
     written = texts(manual)
-    [commit] = re.findall(r"\d{4}-\d\d-\d\d|\b[0-9a-f]{7,}\b", "".join(written.values()))
-    assert f"| FerroLB at commit {commit} |" in written["README.md"]
+    samples = saved.Run.read(saved.PUBLISHED)
+    commits = re.findall(r"commit (\w+)", written[BENCHMARKS])
+    sources = {samples.circumstances_of(step.case).ferrolb for step in samples.done}
+    assert len(set(commits)) == len(sources)
+    assert {*commits} <= {done.commit for done in samples.done.values()}
+    assert not re.search(r"\d{4}-\d\d-\d\d|\d-dev", "".join(written.values()))
+
+
+def test_a_minor_row_is_printed_on_request_and_shown_only_if_metallb_wins(manual):
+    def fast(line):
+        for sample in line.get("samples", []):
+            if sample[:2] == ["FerroLB", "dual_200_s"]:
+                sample[2] = 0.777
+
+    edit(manual / "bench/results.jsonl", fast)
+    run()
+    assert "0.777" not in texts(manual)[BENCHMARKS]
+    assert "| 0.777 s |" in run("--all").output

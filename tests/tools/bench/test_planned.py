@@ -128,7 +128,7 @@ def test_a_cell_is_the_sum_of_its_two_addresses():
 
 @pytest.mark.parametrize(
     ("ours", "cell"),
-    [((0, 4, 0), "0 to 4"), ((5, 7, 9), "5 to 9"), ((6, 7, 9), "**6 to 9**"), ((6, 9), "6 to 9")],
+    [((0, 4, 0), "0 to 4"), ((5, 7, 9), "5 to 9"), ((6, 7, 9), "**6 to 9**"), ((6,), "**6**")],
 )
 def test_a_cell_is_bold_if_it_is_worse_beyond_the_spread_of_the_runs(ours, cell):
     samples = [sample("metallb", {WEB: lost}) for lost in (2, 3, 5)]

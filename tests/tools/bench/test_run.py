@@ -13,6 +13,7 @@ from bench.cases import CASES
 from bench.planned import results as planned
 from bench.programs import ROOT, BenchError
 from bench.rows import HEADLINES, SECTIONS
+from bench.trouble import results as trouble
 from click.testing import CliRunner
 from tests.fakes.metallb_programs import write_metallb_programs
 from tests.support.metallb_published import with_manifest
@@ -24,7 +25,6 @@ class Bench:
     def __init__(self, folder, manual):
         self.results = folder / "results"
         self.page = manual / "docs" / "benchmarks.md"
-        self.measurements = manual / "docs" / "measurements.md"
         self.measured: list[str] = []
         self.broken = ""
 
@@ -61,31 +61,36 @@ def bench(tmp_path, manual, monkeypatch):
     return bench
 
 
-def test_each_row_is_on_one_of_the_two_pages(bench):
-    assert bench.run().exit_code == 0
-    first, trouble = bench.page.read_text().split("## Ordinary trouble")
+def test_the_page_has_the_headlines_and_the_output_every_row(bench):
+    result = bench.run()
+    assert result.exit_code == 0
+    first, rest = bench.page.read_text().split("## Ordinary trouble")
     assert first.count("\n| ") == 1 + len(HEADLINES) == 24
-    assert (
-        "leave a dead node](measurements.md#many-addresses) | 1 s | 4 s | 0.25 | FerroLB |" in first
-    )
-    assert "| `death` |" in trouble
-    second = bench.measurements.read_text()
-    figures = re.findall(r"^\| [^|]+ \| \d", first + second, re.MULTILINE)
+    assert "leave a dead node](#many-addresses) | 1 s | 4 s | 0.25 | FerroLB |" in first
+    assert "| `death` |" in rest
+    assert "not measured" not in first + rest
+    assert "| CPU for the start | 6 s (1 to 11) | 4 s | 1.5 |  |\n" in rest
+    assert "| a standby's takeover | 1 s |\n" in rest
+    figures = re.findall(r"^\| [^|]+ \| \d", result.output, re.MULTILINE)
     assert len(figures) == sum(len(section.rows) for section in SECTIONS.values())
-    assert "not measured" not in first + second
-    assert "| CPU for the start | 6 s (1 to 11) | 4 s | 1.5 |  |\n" in second
-    assert "| a standby's takeover | 1 s |\n" in second
 
 
-def test_the_pages_have_each_heading_that_the_manual_links_to(bench):
+def test_the_page_has_every_row_that_metallb_wins(bench, monkeypatch):
+    def lose(case, trial):
+        trial.record(**{row.figure: 1 if trial.is_metallb else 4 for row in SECTIONS[case].rows})
+
+    for name, case in CASES.items():
+        monkeypatch.setitem(CASES, name, replace(case, measure=partial(lose, name)))
+    lost = bench.run().output.count("| MetalLB |\n")
+    assert bench.page.read_text().count("| MetalLB |\n") == lost > len(HEADLINES)
+
+
+def test_the_page_has_each_heading_that_the_manual_links_to(bench):
     bench.run()
-    pages = {"benchmarks": bench.page, "measurements": bench.measurements}
-    paths = [ROOT / "README.md", *ROOT.glob("docs/**/*.md"), *pages.values()]
-    manual = "".join(path.read_text() for path in paths)
-    for name, path in pages.items():
-        page = path.read_text()
-        linked = {*re.findall(rf"{name}\.md#([\w-]+)", manual), *re.findall(r"\(#([\w-]+)", page)}
-        assert linked <= {title.lower().replace(" ", "-") for title in re.findall(r"## (.*)", page)}
+    page = bench.page.read_text()
+    manual = "".join(path.read_text() for path in [ROOT / "README.md", *ROOT.glob("docs/**/*.md")])
+    linked = {*re.findall(r"benchmarks\.md#([\w-]+)", manual), *re.findall(r"\(#([\w-]+)", page)}
+    assert linked <= {title.lower().replace(" ", "-") for title in re.findall(r"## (.*)", page)}
 
 
 def test_a_step_that_fails_is_left_out_and_alone_is_repeated(bench):
@@ -112,7 +117,7 @@ def test_a_single_case_is_measured_again_by_turns_and_serves_the_whole_run(bench
 
 
 def test_only_a_whole_run_beside_metallb_replaces_the_page(bench, monkeypatch):
-    published = (bench.page, bench.measurements, saved.PUBLISHED)
+    published = (bench.page, saved.PUBLISHED)
     before = [path.read_text() for path in published]
     for option in ("--quick", "--dev-server", "--case=bgp"):
         bench.run(option)
@@ -121,15 +126,16 @@ def test_only_a_whole_run_beside_metallb_replaces_the_page(bench, monkeypatch):
     assert [path.read_text() for path in published] == before
 
 
-def test_a_published_case_replaces_only_its_rows_and_names_its_version(bench, monkeypatch):
+def test_a_published_case_replaces_only_its_rows_and_names_its_commit(bench, monkeypatch):
+    trouble.PUBLISHED.unlink()
     bench.run()
+    assert "All samples come from commit " in bench.page.read_text()
     monkeypatch.setattr(saved, "present_version", lambda: versions.Version("9.9.9", "later"))
     assert bench.run("--case=arrival", "--runs=5", "--publish").exit_code == 0
     page = bench.page.read_text()
-    assert "#speakers-with-many-services) (9.9.9) | 11 ms (1 to 21) | 4 ms |" in page
-    assert page.count("9.9.9") == 2
+    assert "created](#many-services) | 11 ms (1 to 21) | 4 ms |" in page
     assert "#many-addresses) | 1 s | 4 s |" in page
-    assert "Measured later: `arrival`, with FerroLB 9.9.9" in bench.measurements.read_text()
+    assert "\n- `arrival`: commit " in page
 
 
 def test_a_case_that_lacks_a_step_or_is_quick_is_not_published(bench):
@@ -152,7 +158,7 @@ def test_a_case_that_varies_has_three_runs_on_both_sides(bench):
 def test_a_named_page_shows_any_run(bench, tmp_path):
     bench.run("--quick", "--case=death", f"--page={tmp_path / 'page.md'}")
     assert "#many-addresses) | 1 s | 4 s |" in (tmp_path / "page.md").read_text()
-    assert "Controller, 20 Services" in (tmp_path / "measurements.md").read_text()
+    assert "Controller, 20 Services" in (tmp_path / "page.md").read_text()
 
 
 def test_results_of_other_code_or_sizes_and_damaged_files_are_not_used(bench, monkeypatch):
@@ -175,17 +181,16 @@ def test_another_kubernetes_is_measured_again_and_named_on_the_page(bench, tmp_p
     install_kubernetes(tmp_path, "v1.37.3")
     bench.run()
     assert bench.measured == everything
-    assert " and Kubernetes v1.37.3." in bench.measurements.read_text()
+    assert " and Kubernetes v1.37.3," in bench.page.read_text()
 
 
-def test_another_metallb_is_measured_again_and_named_on_the_pages(bench, tmp_path):
+def test_another_metallb_is_measured_again_and_named_on_the_page(bench, tmp_path):
     bench.run()
     everything = bench.measured
     write_metallb_programs(tmp_path, "1.2.4")
     bench.run()
     assert bench.measured == everything
-    assert f"beside MetalLB {with_manifest('v1.2.4')}." in bench.page.read_text()
-    assert f"and MetalLB {with_manifest('v1.2.4')}," in bench.measurements.read_text()
+    assert f"beside MetalLB {with_manifest('v1.2.4')}," in bench.page.read_text()
 
 
 def test_a_metallb_without_a_version_is_refused(bench, tmp_path):

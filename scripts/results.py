@@ -2,6 +2,9 @@
 
 The file has each target's latest run, and what the gate needs. Git merges it by union, so it may
 also have older or repeated lines, in any order, until the next run prunes it.
+
+A `+` after a commit marks uncommitted changes. A run with `ARGS`, or by a suite's own target, is
+not recorded.
 """
 
 import hashlib

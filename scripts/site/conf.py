@@ -1,4 +1,9 @@
-"""Sphinx's settings for `make site`. The README is the home page and docs/contents.md the menu."""
+"""Sphinx's settings for `make site`. The README is the home page and docs/contents.md the menu.
+
+Sphinx is maintained, fails on a dead link, and writes a search index that needs no server.
+MyST-Parser names headings as GitHub does, so the pages need no markup of their own. The theme Furo
+suits phones and uses the system's fonts, so the site loads nothing from other hosts.
+"""
 
 import posixpath
 import re

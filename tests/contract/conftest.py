@@ -1,7 +1,7 @@
 """One suite for both API servers; `FERROLB_TEST_API` says which is judged in this run.
 
-A case may be left out on one of them only if `docs/devserver.md` says so: `@only_on("real",
-"words of that document")`, which the collection checks.
+A case may be left out on one of them only if the dev server's docstring lists the difference:
+`@only_on("real", "the label of that item")`, which the collection checks.
 
 What a server refuses and makes of objects is data beside the suite (`*.json`), a case a line,
 recorded from kube-apiserver 1.34 and, where it differs, 1.37 (`versions.py`). Causes of a refusal
@@ -12,26 +12,23 @@ lends it some in its own namespace.
 """
 
 from collections.abc import Iterator
-from pathlib import Path
-from typing import Final
 
 import pytest
 from tests.fakes.devserver import Kubectl
 from tests.support.api_server import ApiServer, running_api_server, wanted_kind
 
-DOCUMENT: Final = Path(__file__).parent.parent.parent / "docs" / "devserver.md"
+from ferrolb.sandbox import devserver
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Leave out what is not for this server, once the document is found to say why."""
-    said = " ".join(DOCUMENT.read_text(encoding="utf-8").split())
+    """Leave out what is not for this server, once the docstring is found to say why."""
     for item in items:
         for marker in item.iter_markers("only_on"):
-            kind, words = marker.args
-            if words not in said:
-                raise pytest.UsageError(f"{item.nodeid}: docs/devserver.md does not say {words!r}")
+            kind, label = marker.args
+            if f"\n- {label}: " not in (devserver.__doc__ or ""):
+                raise pytest.UsageError(f"{item.nodeid}: the dev server lists no {label!r}")
             if kind != wanted_kind():
-                item.add_marker(pytest.mark.skip(reason=words))
+                item.add_marker(pytest.mark.skip(reason=f"the dev server differs: {label}"))
 
 
 @pytest.fixture(scope="session")

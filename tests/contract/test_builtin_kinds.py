@@ -61,7 +61,7 @@ def test_secret_type_is_immutable(objects: Objects) -> None:
     assert objects.causes(answer) == [("type", text)]
 
 
-@pytest.mark.only_on("real", "checked against their schema and a few rules")
+@pytest.mark.only_on("real", "Validation")
 def test_secret_keys_are_validated(objects: Objects) -> None:
     ((field, message),) = objects.causes(objects.create("secrets", "a", data={"a b": ""}))
     assert field == "data[a b]"
@@ -138,7 +138,7 @@ def test_endpoint_slice_endpoint_needs_an_address(objects: Objects) -> None:
     assert objects.causes(answer) == [("endpoints[0].addresses", text)]
 
 
-@pytest.mark.only_on("real", "checked against their schema and a few rules")
+@pytest.mark.only_on("real", "Validation")
 def test_endpoint_slice_addresses_must_match_the_address_type(objects: Objects) -> None:
     endpoints = [{"addresses": ["fd00::1"]}]
     answer = objects.http.post(_slices(objects), json=_slice(endpoints=endpoints))

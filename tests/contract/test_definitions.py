@@ -187,7 +187,7 @@ def test_re2_patterns_are_accepted(definitions: Objects, pattern: str) -> None:
     assert pattern_answer(definitions, pattern).status_code == 201
 
 
-@pytest.mark.only_on("real", "no cost estimate")
+@pytest.mark.only_on("real", "Cost of rules")
 def test_cel_rule_over_the_cost_budget_is_refused(definitions: Objects) -> None:
     texts = {"type": "array", "items": {"type": "string"}}
     rule = "self.all(x, self.all(y, self.all(z, x != y || y != z)))"

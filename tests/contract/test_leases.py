@@ -29,7 +29,7 @@ def test_lease_times_keep_microseconds(api: ApiServer, path: str) -> None:
     assert api.http.get(f"{path}/leader").json()["spec"] == spec
 
 
-@pytest.mark.only_on("real", "checked against their schema and a few rules")
+@pytest.mark.only_on("real", "Validation")
 def test_lease_time_without_microseconds_is_refused(api: ApiServer, path: str) -> None:
     answer = api.http.post(path, json=_lease(holderIdentity="a", renewTime="2026-11-24T01:00:00Z"))
     assert (answer.status_code, answer.json()["reason"]) == (400, "BadRequest")

@@ -61,7 +61,7 @@ def test_unscheduled_pod_is_deleted_at_once(pods: Pods) -> None:
     assert pods.http.get(f"{pods.path}/a").status_code == 404
 
 
-@pytest.mark.only_on("real", "Pods are deleted at once, whatever their grace period")
+@pytest.mark.only_on("real", "Grace periods")
 def test_scheduled_pod_is_terminating_until_its_node_deletes_it(pods: Pods) -> None:
     pods.create("a", nodeName="node-1")
     metadata = pods.http.delete(f"{pods.path}/a").json()["metadata"]
@@ -72,7 +72,7 @@ def test_scheduled_pod_is_terminating_until_its_node_deletes_it(pods: Pods) -> N
     assert pods.http.get(f"{pods.path}/a").status_code == 404
 
 
-@pytest.mark.only_on("real", "Pods are deleted at once, whatever their grace period")
+@pytest.mark.only_on("real", "Grace periods")
 def test_pod_termination_grace_period_is_used(pods: Pods) -> None:
     pods.create("a", nodeName="node-1", terminationGracePeriodSeconds=7)
     metadata = pods.http.delete(f"{pods.path}/a").json()["metadata"]
@@ -86,7 +86,7 @@ def test_kubectl_delete_force(pods: Pods, kubectl: Kubectl) -> None:
     assert pods.http.get(f"{pods.path}/a").status_code == 404
 
 
-@pytest.mark.only_on("real", "checked against their schema and a few rules")
+@pytest.mark.only_on("real", "Validation")
 def test_pod_spec_is_immutable(pods: Pods) -> None:
     pods.create("a")
     answer = pods.merge("a", {"spec": {"hostNetwork": True}})

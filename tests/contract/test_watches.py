@@ -312,7 +312,7 @@ def test_watch_as_tables_names_the_columns_once(maps):
     assert [table["rows"][0]["cells"][0] for table in (first, second)] == ["a", "b"]
 
 
-@pytest.mark.only_on("dev", "changes kept for a resource")
+@pytest.mark.only_on("dev", "History")
 def test_watch_from_a_compacted_resource_version_ends_with_410(maps):
     version = maps.create("a")
     for number in range(36):
@@ -324,7 +324,7 @@ def test_watch_from_a_compacted_resource_version_ends_with_410(maps):
     assert event["object"]["message"].startswith(f"too old resource version: {version} (")
 
 
-@pytest.mark.only_on("real", "`resourceVersion` that predates the CRD")
+@pytest.mark.only_on("real", "Watches of a new CRD")
 def test_watch_from_before_a_resource_was_served_is_too_old(api, namespace):
     group = f"{namespace}.old.example.com"
     serve_definition(api, definition(group))

@@ -61,7 +61,7 @@ def test_good_pools_are_made_and_bad_ones_refused_with_their_field(cluster):
 
 
 def test_the_manuals_example_is_refused_as_shown(cluster):
-    example = next(blocks("docs/webhooks.md")).text
+    example = next(one.text for one in blocks("docs/install.md") if one.heading == "Webhooks")
     command, shown = example.removeprefix("$ kubectl ").split("\n", 1)
     cluster.apply(pool("lan", "192.168.100.5-192.168.100.29"))
     said = cluster.kubectl(*shlex.split(command), ok=False)

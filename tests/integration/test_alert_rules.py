@@ -137,7 +137,7 @@ def test_every_rule_is_valid_tested_and_documented():
     promtool("check", "rules", "--lint-fatal", MONITORING / "rules.yaml")
     names = {rule["alert"] for rule in RULES}
     assert names == {name for name, _ in FAULTS}
-    page = (MONITORING.parents[1] / "docs" / "operations.md").read_text()
+    page = (MONITORING.parents[1] / "docs" / "monitoring.md").read_text().split("\n## Alerts\n")[1]
     assert not [name for name in names if f"`{name}`" not in page]
 
 

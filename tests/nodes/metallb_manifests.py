@@ -1,4 +1,8 @@
-"""MetalLB's manifests, installed with nothing changed but the images of controller and speaker."""
+"""MetalLB's manifests, installed with nothing changed but the images of controller and speaker.
+
+`FERROLB_MANIFESTS` may have a folder `operator/` with recordings of what MetalLB's operator
+installs, each of which adds a test case. They are not published.
+"""
 
 import os
 import subprocess

@@ -1,4 +1,4 @@
-"""docs/api.md and the pages that it links to name exactly what the code has."""
+"""The public API in the manual names exactly what the code has."""
 
 import ast
 import importlib
@@ -26,8 +26,8 @@ ROOT = Path(__file__).parents[2]
 METRIC = r"(?:metallb|ferrolb)_\w+"
 
 
-def section(heading, page="api.md"):
-    return (ROOT / "docs" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+def section(heading, page="reference/annotations.md"):
+    return (ROOT / "docs" / page).read_text().split(f"# {heading}\n")[1].split("\n##")[0]
 
 
 def listed(heading):

@@ -49,6 +49,18 @@ Does a node serve?
   grace ends.
 - `decisions.forwarding.rollout`: does a new Pod's node serve, and an old Pod still accept?
   The new node waits for the first, and the owner hands over when the second ends.
+
+`interfaces` and `members` start first and stop last. A starting speaker lists every resource, waits
+up to 2 s for another speaker's ownership records, and first reconciles the Services that its own
+node will probably announce. Later, a change reconciles only these Services:
+
+- A Service or its endpoints: that Service, and those that share its address.
+- Other endpoints, a heartbeat, a label that no selector uses, a cordon that is no maintenance, and
+  with gossip a Node's readiness or a Node that never had a speaker: none.
+- A node's death: one of each batch until the addresses have moved, then all that the node had.
+- A suspected or lost speaker: those of its node, those whose election that can change, and those
+  that may need another stand-in. With BGP, all once it is gone.
+- Other fields of Nodes, other changes of members, pools, advertisements and peers: all.
 """
 
 from __future__ import annotations

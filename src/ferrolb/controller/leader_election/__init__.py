@@ -19,10 +19,16 @@ server late. So a change of leader never gives one address to two Services. The 
    it dies first, the next leader fences them.
 
 The argument needs clocks that keep running, a Lease that is not deleted while a controller starts,
-and a fence that the API server accepts; docs/high-availability.md lists these limits.
+and a fence that the API server accepts; docs/production.md lists these limits.
 
 `candidate` sends the requests for one object. `leadership` chooses that object: a Lease or, if
 the roles forbid it, a Secret. If they forbid both, there is no election and no guarantee.
+
+A Secret's standby takes over 17 s after a crash. If the right to Leases is granted later, the
+controllers switch within a minute; if it is revoked, they assign nothing until they restart. Each
+`--lb-class` has its own Lease. A deleted Lease is recreated, and one that another program has
+changed counts until it expires, for at most 300 s. If the list of Services in flight is lost or
+exceeds 128 names, all Services are fenced. A fence goes with the next change of address.
 """
 
 from __future__ import annotations

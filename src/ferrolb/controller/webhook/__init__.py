@@ -2,6 +2,10 @@
 
 `decisions.admission` decides the responses. Address assignment does not depend on this package: a
 failure here is logged and retried.
+
+A deleted Secret or an overwritten `caBundle` is restored within seconds. The bundle has its own
+field manager, so Argo CD sees no drift. It is written only for a webhook that calls the Service of
+`--cert-service-name`, or a URL with the port of `--webhook-port`.
 """
 
 from __future__ import annotations

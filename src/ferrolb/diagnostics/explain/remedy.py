@@ -1,4 +1,15 @@
-"""Commands that change a cluster, together with their side effects."""
+"""Commands that change a cluster, together with their side effects.
+
+A command that runs when it is pasted never puts a Service on another network, and takes no address
+or traffic from another Service. Any other command is commented out. In particular:
+
+- A fix that removes a Service's request or its policy `Local` comes last, and is commented out.
+- No object says which network is public, so a choice among pools or BGPPeers is commented out.
+- An edit of a BGPPeer or an advertisement runs only if it is right for every node that the object
+  selects. Otherwise the advice is a second object with `nodeSelectors`.
+- If no node may announce an address, the command allows all suitable ones, so that it can fail
+  over. It is commented out if it also affects a pool that is announced.
+"""
 
 from __future__ import annotations
 

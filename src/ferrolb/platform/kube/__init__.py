@@ -3,6 +3,26 @@
 Everything that sends a request to the API or decodes a response is here, and the conversion to
 `model` values. Speaker and controller share this package, so it has none of their reconciliation
 logic. Times are read from the event loop's clock.
+
+No library fits. lightkube loses deletions after a 410, hangs on silent connections, and ignores
+parts of a kubeconfig. The official client keeps every field of every object in memory.
+
+Reading: a list comes in compressed pages of 500 objects, and a watch follows it. All requests share
+one HTTP/2 connection, which is pinged every 8 s. A request times out after 10 s, a page after 60 s.
+A response may have 32 MiB, a list 1 GiB. An object that cannot be decoded keeps its previous
+version. An optional resource that answers 403 or 404 for 30 s counts as empty, and is tried again
+every minute.
+
+After a lost connection, or a 429 or 5xx to a watch, all caches are reloaded, because etcd may have
+been restored. `Retry-After` is honoured for up to 5 minutes. The controller reloads at once, and
+assigns nothing meanwhile. A speaker first resumes its watches, and reloads after a delay that grows
+with the cluster and with repeated losses, up to two minutes.
+
+Writing: up to 16 objects at a time, and only changes. A failed write is retried at intervals of up
+to 30 s, without delaying others. A speaker writes at most 50 statuses of a kind a second, and the
+controller a pool's status once a second. Events are limited per object and type to a burst of 25,
+then one in 5 minutes; ten with one reason in 10 minutes are combined. Up to 5,400 Warnings are
+repeated while their cause lasts. An event that cannot be written for two minutes is dropped.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 There is no I/O here: frames, interfaces and `now` come in; frames, multicast memberships and drop
 reasons go out. `decisions.announce` elects an address's node, and `platform.net` has the sockets.
+
+The formats are few and fixed; scapy is large, and under the GPL.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 Pure: packets and `now` come in, packets go out. Sockets are in `net`; the speaker decides what a
 failure means for BGP.
+
+FRR's `bfdd` would need a second container, for one small state machine.
 """
 
 from __future__ import annotations

@@ -24,6 +24,9 @@ Sequence numbers begin at random, so an ack cannot be forged without seeing the 
 
 memberlist's labels, delegates, DNS names and protocol version 1 are left out; MetalLB uses none. An
 attacker can replay captured datagrams, with limited effect.
+
+No Python library speaks memberlist's protocol, which uses Go's variant of LZW. The library msgpack
+could write its format, but our parser accepts only the protocol's shapes, within fixed limits.
 """
 
 from __future__ import annotations

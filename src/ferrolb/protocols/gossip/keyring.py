@@ -1,4 +1,10 @@
-"""Keys: derivation from the secret, sealing and opening (memberlist's encryption versions 0, 1)."""
+"""Keys: derivation from the secret, sealing and opening (memberlist's encryption versions 0, 1).
+
+MetalLB 0.16.2 encrypts with the secret's SHA-256, and its earlier releases with the secret's first
+bytes. A speaker reads both keys. It sends with the older one to FerroLB, and to MetalLB with the
+one that it last used. For a speaker that is no member yet, it tries the older one first, which
+MetalLB 0.16.2 logs as an error.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,9 @@ It does no I/O: bytes come in, events and bytes to send go out. The caller, `pla
 socket and the clock, and decides when to ping and how to handle each request's outcome.
 
 A request takes half as much CPU time as with HTTP/1.1.
+
+The library `h2` does not fit: it ends every watch on a GOAWAY, although the server keeps serving
+them.
 """
 
 from __future__ import annotations

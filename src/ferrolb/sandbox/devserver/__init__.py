@@ -8,8 +8,21 @@ development and test cluster, never a production one.
 is allowed, `handlers` does it, `responses` words the answer. What a kind adds is in `kinds`,
 `definitions` and `services`. `cluster` holds what all of them share.
 
-docs/devserver.md has the main differences from a real API server. The smaller ones:
+It exists because tests need an API server that pip can install, and into which they can inject
+faults (`faults.rules`, at /ferrolb/faults, only on loopback). It gains a feature only when a test
+needs one. A request has at most 3 MiB; there are at most 2,000 connections and 1,000 watches.
 
+It differs from a real API server as follows. `tests/contract` names these items by their labels.
+
+- Missing: HTTP/2, client certificates, bound tokens, API aggregation, `/scale` and `/exec`.
+- Controllers: they only delete objects and aggregate ClusterRoles; none creates EndpointSlices.
+- Grace periods: Pods are deleted at once.
+- Validation: built-in kinds other than Services are only checked against their schema and a few
+  rules. Workloads get almost no defaults.
+- Webhooks: those for admission are never called, and those for conversion are refused.
+- Cost of rules: CEL gets no type check and no cost estimate.
+- History: a resource keeps 8,192 changes or 32 MiB, and an Event is kept for an hour.
+- Watches of a new CRD: they may begin at a `resourceVersion` that predates it.
 - Requests: bodies are JSON, YAML, or the protobuf of `kubectl create`; answers are JSON. There are
   no `/api/v1/watch/` paths, `/proxy`, `/binding`, `/eviction` or `namespaces/finalize`. `/log`
   serves whole files from `--pod-logs`.

@@ -6,6 +6,10 @@ a dev API server from outside: same start, same kubeconfig, same end.
 
 The Service `kubernetes` has no endpoint, as no Pod could reach a server on the host's loopback.
 Without the controller manager, deleted Namespaces stay and owner references do nothing.
+
+New role bindings and custom resources take a moment to apply. There are 2,768 node ports; for more
+Services, set `allocateLoadBalancerNodePorts: false`. Without `--data`, etcd does not wait for the
+disk, so writes look faster.
 """
 
 from __future__ import annotations

@@ -9,6 +9,18 @@ Without real kubelets, the lab schedules, runs and ends Pods itself. A Pod witho
 node, and a deleted one goes at once. `kubectl logs` works only for speakers on the dev server. In
 the lab's own service proxy, UDP flows stay with the endpoint where they began. Three nodes start in
 2 s and take 80 MB; with the real API server 9 s and 450 MB, plus 58 MB for each kube-proxy.
+
+The hosts are on the bridge `br0` of the switch `sw`: `client` is .1, `router` .2, `rogue` .9, and
+nodes start at .11. On each, the API server is at 127.0.0.1:6443, with the file `kubeconfig-node` of
+the lab's folder; an external server needs a certificate for that address. The lab's service proxy
+has source ranges and both traffic policies, but no node ports, `externalIPs`, session affinity or
+NetworkPolicies. `--overlay` is not available on real nodes.
+
+A lab has at most 50 nodes, because every broadcast wakes every speaker. With more than six, hosts
+have permanent neighbour entries for each other, which hide ARP and NDP faults between nodes. A
+client reaches only about 900 addresses at once, because all namespaces share one neighbour table.
+On cgroup v2, real nodes leave the controllers enabled that a kubelet needs. After a killed `lab
+up`, the folder and its keys stay until `lab down`.
 """
 
 from __future__ import annotations

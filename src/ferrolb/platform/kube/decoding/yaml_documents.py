@@ -2,6 +2,9 @@
 
 libyaml parses the syntax; kubectl's parser is a port of it. The values are built here, because
 PyYAML resolves scalars, anchors and merge keys differently, and has no limits.
+
+Other libraries differ too: ryaml and ruamel.yaml for YAML 1.1 take `64512:10` for a number, and
+ruamel.yaml for 1.2 takes `yes` for text.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 Renewed tokens must be saved. Many providers accept a refresh token only once, so kubectl could not
 log in any more with the one that is left in the file.
+
+No library saves tokens under kubectl's file lock, and a login takes only two requests.
 """
 
 from __future__ import annotations

@@ -1,4 +1,15 @@
-"""Reports missing CRDs, and keeps cached copies of the objects that were deleted with them."""
+"""Reports missing CRDs, and keeps cached copies of the objects that were deleted with them.
+
+Objects vanish before their CRD does, so a speaker keeps a deleted BGP object for 0.5 s, or for 2 s
+if it was the last of its kind. It keeps no legacy AddressPool, and no object whose CRD a finalizer
+holds back. If a CRD is missing at the start:
+
+- IPAddressPool: neither program is ready. Advertisements work, unless they select pools by label.
+- L2Advertisement: the speaker is not ready, and leaves layer 2 to the others.
+- BGPPeer or BGPAdvertisement: the speaker announces no routes, and is not ready if the other kind
+  has objects. frr-k8s keeps its routes meanwhile.
+- Any other kind counts as empty.
+"""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ EVENTS: Final = {
     ),
     "DuplicateAddress": (
         "Service",
-        "The address [belongs to another Service](allocation.md#one-address-on-two-services).",
+        "The address [belongs to another Service](allocation.md#addresses-in-use-elsewhere).",
     ),
     "AddressFrozen": ("Service", "No valid pool contains the address."),
     "AddressReplaced": (
@@ -53,11 +53,15 @@ EVENTS: Final = {
     ),
     "StatusOverwritten": (
         "Service",
-        "[Another program](two-load-balancers.md) writes the status or the pool annotation too.",
+        "[Another program](switching.md#two-load-balancers) writes the status or the pool "
+        "annotation too.",
     ),
     "StatusSettled": ("Service", "No other program has overwritten the status for 15 minutes."),
     "nodeAssigned": ("Service", "A node has begun to announce the address."),
-    "notAnnounced": ("Service", "Why [no node announces](layer2.md#events) the address."),
+    "notAnnounced": (
+        "Service",
+        "Why [no node announces](layer2.md#status-and-events) the address.",
+    ),
     "announceFailed": ("Service", "The elected node does not have the advertised interfaces."),
     "addressClaimed": (
         "Service",
@@ -73,7 +77,7 @@ EVENTS: Final = {
     "ConfigurationError": ("configuration object", "The object is invalid."),
     "ConfigurationRemark": (
         "configuration object",
-        "The object is valid, but [suspicious](allocation.md#events).",
+        "The object is valid, but [suspicious](allocation.md#status-and-events).",
     ),
     "addressesHandedOver": (
         "Node",
@@ -90,10 +94,14 @@ EVENTS: Final = {
     "podsNotReached": ("Node", "A starting speaker stopped waiting for the Pod network."),
     "proxyNotHealthy": ("Node", "A starting speaker stopped waiting for the service proxy."),
     "speakerLacksAPI": ("Node", "The node's speaker cannot reach the API server."),
-    "LeaderElection": ("Lease", "A controller has become [the leader](high-availability.md)."),
+    "LeaderElection": (
+        "Lease",
+        "A controller has become [the leader](production.md#several-controllers).",
+    ),
     "MissingRight": ("FerroLB's Pod", "The program's role does not have [a permission](rbac.md)."),
     "NodeSilent": (
         "Pod",
-        "Its node is dead, so the Pod was [marked as not ready](dead-endpoints.md).",
+        "Its node is dead, so the Pod was [marked as not "
+        "ready](forwarding.md#drop-a-dead-nodes-endpoints).",
     ),
 }

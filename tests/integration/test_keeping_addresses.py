@@ -112,7 +112,8 @@ def cure(cluster, *codes):
 
 
 def test_the_steps_of_the_manual_keep_the_addresses_of_kube_vip_and_cilium(tmp_path):
-    save, add_pools, reserve = (one.text.replace("$ ", "") for one in blocks("docs/switching.md"))
+    steps = (one for one in blocks("docs/switching.md") if one.heading == "The safe order")
+    save, add_pools, reserve = (one.text.replace("$ ", "") for one in steps)
     had = {made["metadata"]["name"]: ips for made, ips in LEFT}
     codes = ("sharingKeyMissing", "leftoverRequest", "leftoverFinalizer")
     with running_cluster(tmp_path) as cluster:

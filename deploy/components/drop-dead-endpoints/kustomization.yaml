@@ -1,4 +1,4 @@
-# A dead node's Pods stop getting connections within seconds: docs/dead-endpoints.md.
+# A dead node's Pods stop getting connections within seconds: docs/forwarding.md.
 # Bind the role in each namespace that has a labelled Service, and add high-availability.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

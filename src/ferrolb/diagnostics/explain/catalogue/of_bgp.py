@@ -133,7 +133,7 @@ FLAPPING = Entry(
     "error.",
     remedy=(
         "Fix the cause that the finding names. If it is BFD echo, [let the node forward the echo "
-        "packets](bfd.md#limits)."
+        "packets](bgp.md#limits-of-bfd)."
     ),
 )
 ECHO_LOST = FLAPPING.variant(
@@ -174,7 +174,7 @@ BFD_DOWN = Entry(
     "{why} ({router})",
     ("until BFD is up, a dead node keeps its routes for the hold time",),
     meaning="BGP is up, but BFD is down.",
-    remedy="[Check the BFD session](bfd.md#check-a-session).",
+    remedy="[Check the BFD session](bgp.md#bfd).",
 )
 
 NO_GRACEFUL_RESTART = Entry(

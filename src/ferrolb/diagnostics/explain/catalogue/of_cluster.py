@@ -37,7 +37,7 @@ SERVICE_LB = Entry(
     "ServiceLB of k3s also serves LoadBalancer Services",
     ("start every k3s server with --disable=servicelb" + _BY_CLASS,),
     meaning="ServiceLB, kube-vip or another program also serves Services.",
-    remedy="Turn the other load balancer off, or [use classes](two-load-balancers.md).",
+    remedy="Turn the other load balancer off, or [use classes](switching.md#two-load-balancers).",
 )
 KUBE_VIP = SERVICE_LB.variant(
     "kube-vip also serves LoadBalancer Services",

@@ -23,7 +23,7 @@ STATUS_OVERWRITTEN = Entry(
         Look(),
     ),
     meaning="Another program writes the Service's status or its pool annotation too.",
-    remedy="[Give the Service to one of them](two-load-balancers.md).",
+    remedy="[Give the Service to one of them](switching.md#two-load-balancers).",
 )
 
 ALLOCATION_FAILED = Entry(

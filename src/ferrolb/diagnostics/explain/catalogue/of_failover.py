@@ -21,7 +21,8 @@ ENDPOINT_ON_SILENT_NODE = Entry(
         "to shorten such outages, use externalTrafficPolicy: Local, or --drop-dead-endpoints",
     ),
     meaning="Service proxies and ingress controllers still use the Pods of a dead or cut-off node.",
-    remedy="Use the policy `Local`, or [drop dead endpoints](dead-endpoints.md).",
+    remedy="Use the policy `Local`, or [drop dead "
+    "endpoints](forwarding.md#drop-a-dead-nodes-endpoints).",
     impairs=True,
 )
 ALL_ON_SILENT_NODE = replace(
@@ -85,7 +86,7 @@ MAY_NOT_MARK_PODS = Entry(
         "A Service asks for `--drop-dead-endpoints`, but the controller has no permissions in the "
         "Service's namespace."
     ),
-    remedy="[Grant the permissions](dead-endpoints.md#turn-it-on) in that namespace.",
+    remedy="[Grant the permissions](forwarding.md#drop-a-dead-nodes-endpoints) in that namespace.",
     always_advises=True,
 )
 
@@ -99,7 +100,8 @@ DROPPING_IS_OFF = Entry(
         "A Service has the label `ferrolb.io/drop-dead-endpoints`, but the label has no effect."
     ),
     remedy=(
-        "[Turn the feature on](dead-endpoints.md#turn-it-on) for the controller and the speakers."
+        "[Turn the feature on](forwarding.md#drop-a-dead-nodes-endpoints) for the controller and "
+        "the speakers."
     ),
 )
 
@@ -113,7 +115,7 @@ SINGLE_CONTROLLER = Entry(
         "`--drop-dead-endpoints` needs a controller that keeps running when a node dies, but only "
         "one node has a controller."
     ),
-    remedy="Run [two controllers](high-availability.md).",
+    remedy="Run [two controllers](production.md#several-controllers).",
 )
 
 SINGLE_CONTROLLER_OF_OPERATOR = SINGLE_CONTROLLER.variant(

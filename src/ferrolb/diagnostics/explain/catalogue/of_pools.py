@@ -287,7 +287,7 @@ EARLIER_NOT_SAVED = Entry(
     (ByHand("correct {path} before any speaker restarts"),),
     meaning=(
         "An object is invalid, and its last valid version exists [only in a speaker's "
-        "memory](bgp.md#when-a-restart-would-end-the-routes)."
+        "memory](allocation.md#when-an-object-is-invalid)."
     ),
     remedy="Correct the object before any speaker restarts.",
     impairs=True,

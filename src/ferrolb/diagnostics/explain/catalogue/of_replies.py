@@ -23,7 +23,7 @@ ASYMMETRIC = Entry(
         "An address is announced on an interface without the default route. That is "
         "harmless if all clients are in that interface's subnet."
     ),
-    remedy="Set [`ferrolb.io/reply-via`](recipes/second-network.md).",
+    remedy="Set [`ferrolb.io/reply-via`](recipes/layer2.md#serve-a-second-network).",
     is_suspect=True,
 )
 
@@ -51,7 +51,7 @@ LOCAL_OFF_BRIDGE = Entry(
     ),
     remedy=(
         "Use `externalTrafficPolicy: Cluster`, or set "
-        "[`routingViaHost`](replies.md#ovn-kubernetes)."
+        "[`routingViaHost`](recipes/layer2.md#where-replies-and-ping-do-not-work)."
     ),
     impairs=True,
 )
@@ -63,7 +63,7 @@ NOT_ROUTED = Entry(
     "ferrolb.io/reply-via of {ref.kind} {ref.name:q} does not work: {obstacle}",
     ("remove that cause, or remove the annotation",),
     meaning="A speaker cannot apply `ferrolb.io/reply-via`, so replies take the default route.",
-    remedy="See [where it does not work](replies.md#where-it-does-not-work).",
+    remedy="See [where it does not work](recipes/layer2.md#where-replies-and-ping-do-not-work).",
     impairs=True,
 )
 

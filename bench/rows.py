@@ -173,13 +173,7 @@ SECTIONS: Final = {
             Row("leave_broken", "BGP: one of three nodes leaves"),
             Row("join_broken", "BGP: it joins"),
             Row("pause_ms", "longest pause of an unbroken one", "ms"),
-            Row(
-                "control_ms",
-                "control: the same while nothing happens",
-                "ms",
-                is_control=True,
-                is_minor=True,
-            ),
+            Row("control_ms", "control: the same while nothing happens", "ms", is_control=True),
             Row("kept_broken", "`--keep-connections`: broken in all seven events"),
             Row("kept_pause_ms", "`--keep-connections`: longest pause", "ms"),
             Row("kept_loss_share", "`--keep-connections`: throughput lost after a move", "%"),
@@ -266,13 +260,7 @@ SECTIONS: Final = {
                 reason="Replies mostly wait for a free CPU core. They also wait for the speaker "
                 "to finish its current task or garbage collection.",
             ),
-            Row(
-                "control_ms",
-                "control: longest delay of an idle process",
-                "ms",
-                is_control=True,
-                is_minor=True,
-            ),
+            Row("control_ms", "control: longest delay of an idle process", "ms", is_control=True),
             Row(
                 "start_s",
                 "time to announce everything after a start",

@@ -223,7 +223,7 @@ spec:
                   description: Time between two keepalive messages. For example, 30s.
                   type: string
                 connectTime:
-                  description: Time between connection attempts, in whole seconds. For example, 90s.
+                  description: Longest wait between connection attempts, in whole seconds, such as 90s.
                   type: string
                   x-kubernetes-validations:
                     - rule: duration(self) >= duration('1s') && duration(self).getSeconds() <= 65535

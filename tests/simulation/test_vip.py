@@ -61,6 +61,11 @@ def test_a_node_that_was_paused_while_all_servers_became_slow_does_not_seem_bett
     assert faults_of(case) == []
 
 
+def test_a_crash_just_after_a_cables_return_leaves_the_address_with_the_successor():
+    events = ((0.0, "cable, then a port that blocks", 0), (4.1, "crash", 0))
+    assert faults_of(Case(Setup(nodes=4, network=Network.ISOLATED, seed=518256), events)) == []
+
+
 @pytest.mark.parametrize(("own_s", "others_s"), [(3, 0.3), (0.3, 3)])
 def test_the_failover_time_of_the_holder_applies(own_s, others_s):
     world, owner = started(failover_s=others_s)

@@ -6,7 +6,9 @@ through the doubt, the turns, the witness and the veto by the ordinary rules.
 
 When it takes its address, it takes some more of the batch along, by their `forecast`. The next
 Service then represents the rest. So each piece of a takeover begins with an evaluation, which
-notices if the owner has returned, and the speaker does other work between the pieces.
+notices if the owner has returned, and the speaker does other work between the pieces. The
+other speakers get the representatives' records at once, which holds back their turns, and the rest
+after the last piece.
 
 A batch only puts evaluations off. Each Service is evaluated when it leaves, for whatever reason.
 
@@ -124,11 +126,14 @@ class Batches:
             if announcement.key == batch.representative:
                 batch.vacant_since = ev.vacant_since
             return {}
-        taken = dict(self._take_along(batch, announcement, decision))
+        replica = self._ctx.replica
+        with replica.deferring(now=ev.now):
+            taken = dict(self._take_along(batch, announcement, decision))
         self._remove(batch, [announcement.key, *taken])
         if batch.members:
             self._ctx.taking_over.add(batch.representative)
-            self._ctx.replica.postpone_digest(now=self._ctx.now)
+        else:
+            replica.tell_deferred(now=ev.now)
         return taken
 
     def discard(self, key: ServiceKey) -> None:
@@ -145,7 +150,7 @@ class Batches:
         for member in islice(filter(self._is_unchanged, batch.members.values()), PIECE):
             group = ctx.groups.of(member)
             in_batch = (each for each in group.announcements if each.key in batch.members)
-            sharers = [*filter(self._is_unchanged, in_batch)]
+            sharers = [each for each in in_batch if each is member or self._is_unchanged(each)]
             if isinstance(leader.state, Owning):
                 is_pinned = member.forecast is not None and member.forecast.is_pinned
                 ctx.groups.write(group, ctx.node, (), is_pinned=is_pinned, skips=skips, now=ctx.now)

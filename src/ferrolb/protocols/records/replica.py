@@ -10,6 +10,7 @@ and a tie goes to the lower `rank`, so the order in which they arrive does not m
 from __future__ import annotations
 
 import zlib
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -30,7 +31,7 @@ from ferrolb.protocols.records.entries import (
 from ferrolb.protocols.records.facts import Facts, decode_facts, encode_facts
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
     from ferrolb.model import IPAddress, NodeName
     from ferrolb.protocols.records.entries import Entry, Message
@@ -40,6 +41,9 @@ if TYPE_CHECKING:
 
 DIGEST_S: Final = 15.0
 """Seconds between two checks for missed updates, by comparing checksums with a random speaker."""
+
+DEFER_S: Final = 1.0
+"""How long deferred records wait for more. It is less than a successor's turn."""
 
 FIRST_PEERS: Final = 3
 """How many speakers a starting speaker asks for the addresses' owners.
@@ -134,6 +138,9 @@ class Replica:
         self._asked: dict[NodeName, bool] = {}  # at the start; whether each has answered
         self._first_sequences: dict[NodeName, int] = {}  # by sender, since start or reconnection
         self._digest_at = inf
+        self._is_deferring = False
+        self._deferred: list[IPAddress] = []
+        self._deferred_until = inf
         self.enough_at = inf
         """From when the answers so far must do, although `is_complete` is false."""
 
@@ -173,9 +180,27 @@ class Replica:
         for name in members[:FIRST_PEERS]:
             self._send_digest(name, now=now)
 
-    def postpone_digest(self, *, now: float) -> None:
-        """Put off the next comparison, which would send all records again while many change."""
+    @contextmanager
+    def deferring(self, *, now: float) -> Iterator[None]:
+        """Tell only the old owner of the records that the block writes, until `tell_deferred`.
+
+        The others may be taking over too, and reading records would delay their frames. For the
+        same reason, the next comparison is put off.
+        """
+        self._deferred_until = now + DEFER_S
         self._digest_at = max(self._digest_at, now + DIGEST_S)
+        self._is_deferring = True
+        try:
+            yield
+        finally:
+            self._is_deferring = False
+
+    def tell_deferred(self, *, now: float) -> None:
+        """Send the deferred records to all speakers."""
+        if records := [*filter(None, map(self.records.get, self._deferred))]:
+            self.tell_all(records, now=now)
+        self._deferred = []
+        self._deferred_until = inf
 
     def use(self, key: Key) -> None:
         """Keep the replicated data about an address or node from expiring, as it is in use."""
@@ -212,7 +237,10 @@ class Replica:
             return False
         if before is not None and before.node != self._node:
             self.channel.send(before.node, (record,), now=now)
-        self.tell_all((record,), now=now)
+        if self._is_deferring:
+            self._deferred.append(record.ip)
+        else:
+            self.tell_all((record,), now=now)
         return True
 
     def publish(self, facts: Facts, *, now: float) -> None:
@@ -291,12 +319,14 @@ class Replica:
     def next_deadline(self) -> float:
         """Return when the next datagram, checksum comparison or expiry of a record is due."""
         times = (self._digest_at, self.channel.next_deadline(), self._released.next_due())
-        return min(at for at in times if at is not None)
+        return min(self._deferred_until, *(at for at in times if at is not None))
 
     def on_deadline(self, *, now: float) -> None:
         """Drop expired ownership records, and send a random speaker our checksums, when due."""
         while (released := self._released.pop(now)) is not None:
             self._forget(released[0])
+        if now >= self._deferred_until:
+            self.tell_deferred(now=now)
         if now < self._digest_at:
             return
         self._digest_at = now + DIGEST_S
@@ -346,7 +376,7 @@ class Replica:
     def _supersedes(self, record: Record, known: Record) -> bool:
         if record.term != known.term:  # as in a takeover, which need not wait for two hashes
             return record.term > known.term
-        return self.precedence(record) < self.precedence(known)
+        return record != known and self.precedence(record) < self.precedence(known)
 
     def _pick(self, names: Sequence[NodeName]) -> NodeName:
         return names[int(self._chance() * len(names))]
@@ -370,7 +400,9 @@ class Replica:
                 return False
             self._unused[key] = now
         checksum = zlib.crc32(b"".join(map(encode_entry, entries)))
-        self._stored[key] = _Stored(entries, zlib.crc32(str(key).encode()) % BUCKETS, checksum)
+        before = self._stored.get(key)
+        bucket = zlib.crc32(str(key).encode()) % BUCKETS if before is None else before.bucket
+        self._stored[key] = _Stored(entries, bucket, checksum)
         return True
 
     def _on_part(self, sender: NodeName, part: FactsPart, now: float) -> Iterable[FactsChanged]:

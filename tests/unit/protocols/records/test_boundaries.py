@@ -180,3 +180,27 @@ def test_a_speaker_that_has_all_records_is_not_set_back_by_a_new_member():
     replica.on_members(["a", "b"], started=(), now=1.0)
     replica.on_datagram(encode_message("b", 3, [Complete()])[0], now=1.0)
     assert replica.is_complete
+
+
+@pytest.mark.parametrize("is_finished", [True, False], ids=["at the end", "after a stall"])
+def test_a_third_speaker_gets_the_records_of_a_takeover_after_the_former_owner(is_finished):
+    replica = new_replica()
+    replica.is_complete = True
+    replica.on_members(["n2", "n3"], started=["n2", "n3"], now=0.0)
+    acknowledged(replica.channel, 0.0)
+    replica.merge(Record(IP, 1, "n2"), now=0.0)
+    taken, other = Record(IP, 2, "n1"), Record(IP + 1, 1, "n1")
+
+    with replica.deferring(now=0.0):
+        replica.write(taken, now=0.0)
+    replica.write(other, now=0.0)
+    replica.on_deadline(now=0.9)
+    assert {*acknowledged(replica.channel, 0.9)} == {("n2", taken), ("n2", other), ("n3", other)}
+    acknowledged(replica.channel, 0.9)
+
+    if is_finished:
+        replica.tell_deferred(now=0.9)
+    else:
+        assert replica.next_deadline() == 1.0
+        replica.on_deadline(now=1.0)
+    assert ("n3", taken) in acknowledged(replica.channel, 1.0)

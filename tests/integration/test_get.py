@@ -56,3 +56,8 @@ def test_a_team_lists_its_services_and_learns_what_is_hidden(tmp_path):
         }.items():
             result = get(words)
             assert (result.exit_code, cause in result.stderr) == (2, True), result.output
+        answer = json.loads(
+            CliRunner().invoke(root, ["status", "-ndefault", "-ojson", team]).stdout
+        )
+        assert (answer["severity"], answer["services"]["unknown"]) == ("unknown", 1)
+        assert "default/web has 192.0.2.1" in answer["verdict"]

@@ -51,10 +51,7 @@ async def _services(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
     snapshot = decisions.snapshot
     rows = [*service_rows(verdicts).values()]
     if wanted.namespace:
-        # a team's rights show neither the other Namespaces nor their Services
-        if snapshot.namespaces or not reader.client:
-            known = {*snapshot.namespaces, *(key.namespace for key in snapshot.services)}
-            _require("namespace", [wanted.namespace], known)
+        reader.require_namespace(wanted.namespace)
         rows = [row for row in rows if row.key.namespace == wanted.namespace]
     if wanted.names:
         what = f"LoadBalancer Service in {wanted.namespace} named" if wanted.namespace else ""

@@ -17,6 +17,7 @@ from ferrolb.diagnostics.collect.archived import ArchiveSource
 from ferrolb.diagnostics.collect.backends import read_namespace_backends
 from ferrolb.diagnostics.collect.files import FileSource
 from ferrolb.diagnostics.collect.source import CollectError, Query
+from ferrolb.diagnostics.collect.spelling import did_you_mean
 from ferrolb.diagnostics.snapshot import (
     DEFAULT_NAMESPACE,
     Snapshot,
@@ -37,6 +38,7 @@ from ferrolb.model import (
     array_at,
     object_at,
     parse_address,
+    quote_short,
     text_at,
 )
 from ferrolb.platform import kube
@@ -103,6 +105,16 @@ class SnapshotReader:
                 f"try --lb-namespace={min(found.others)}.",
             )
 
+    def require_namespace(self, name: str) -> None:
+        """Raise `CollectError` if a namespace is known not to exist. Read the Services first."""
+        snapshot = self._snapshot
+        # a team's rights show neither the other Namespaces nor their Services
+        if snapshot.namespaces or not self.client:
+            known = {*snapshot.namespaces, *(key.namespace for key in snapshot.services)}
+            if name not in known:
+                hint = did_you_mean(name, ((each, each) for each in known))
+                raise CollectError("notFound", f"There is no namespace {quote_short(name)}.{hint}")
+
     async def read_configuration(self, *, lb_class: str = "") -> None:
         """Read custom resources, Nodes, Namespaces, and the controller's and speakers' Pods.
 
@@ -150,6 +162,25 @@ class SnapshotReader:
         if not (self._snapshot.installation.is_found or self._lb_namespace):
             await self._locate_workloads()
         await self._read_speaker_workloads()
+
+    async def has_installation_in(self, namespace: str) -> bool:
+        """Return whether Pods, workloads or reports of a load balancer are seen in a namespace."""
+        own = Query(namespace=namespace)
+        states, daemon_sets, deployments, *pods = await asyncio.gather(
+            self._source.read(kube.CONFIGURATION_STATES, own),
+            self._source.read(resources.DAEMON_SETS, own),
+            self._source.read(kube.DEPLOYMENTS, own),
+            *(
+                self._source.read(kube.PODS, replace(query, namespace=namespace))
+                for query in resources.PROGRAMS
+            ),
+        )
+        workloads = (
+            *self._decode(resources.DAEMON_SETS, daemon_sets, _decode_object),
+            *self._decode(kube.DEPLOYMENTS, deployments, _decode_object),
+        )
+        has_pod = any(any(self._decode(kube.PODS, listing, _decode_pod)) for listing in pods)
+        return has_pod or bool(states.items) or any(map(program_of, workloads))
 
     async def _locate_workloads(self) -> None:
         """Find the namespace of an installation that has workloads, but not a single Pod."""

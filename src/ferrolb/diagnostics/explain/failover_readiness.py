@@ -11,9 +11,11 @@ from ferrolb.diagnostics.report import Severity, name_some
 from ferrolb.model import ProbeOutcome
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ferrolb.diagnostics.explain.catalogue import Finding
     from ferrolb.diagnostics.snapshot import Decisions
-    from ferrolb.model import JsonObject, NodeName, PoolName
+    from ferrolb.model import JsonObject, NodeName, PoolName, ServiceKey
 
 
 class Readiness(NamedTuple):
@@ -49,8 +51,10 @@ class Readiness(NamedTuple):
         }
 
 
-def readiness(decisions: Decisions) -> dict[PoolName, Readiness]:
-    """Return for each pool in use which nodes serve.
+def readiness(
+    decisions: Decisions, keys: Iterable[ServiceKey] | None = None
+) -> dict[PoolName, Readiness]:
+    """Return for each pool in use which nodes serve; with `keys`, for these Services alone.
 
     Only steady probes show that. A node that announces only by BGP also needs a session.
     """
@@ -61,7 +65,9 @@ def readiness(decisions: Decisions) -> dict[PoolName, Readiness]:
                 ProbeOutcome.PASSING if probe.passes else probe.seen or ProbeOutcome.SILENT.value
             )
     places = defaultdict[tuple["PoolName", "NodeName"], list[Candidate]](list)
-    for candidate in candidates(decisions, decisions.snapshot.services.values()):
+    services = decisions.snapshot.services
+    chosen = services.values() if keys is None else (services[key] for key in keys)
+    for candidate in candidates(decisions, chosen):
         places[candidate.pool, candidate.node].append(candidate)
     found: dict[PoolName, Readiness] = {}
     for (pool, node), roles in sorted(places.items()):

@@ -268,11 +268,18 @@ def test_a_repeated_event_is_no_move(events, is_moved):
     assert bool(recent_moves(Decisions(snapshot))) is is_moved
 
 
-@pytest.mark.parametrize(("name", "status"), [(" MetalLB-System ", 0), ("shop", 1), ("../x", 2)])
-def test_the_namespace_option_names_the_installation(run, name, status):
+@pytest.mark.parametrize(
+    ("name", "status", "words"),
+    [
+        (" MetalLB-System ", 0, "   1 served"),
+        ("default", 0, "in default: 1 served"),
+        ("defualt", 2, "default"),
+        ("../x", 2, "at most 63"),
+    ],
+)
+def test_the_namespace_option_names_the_installation_or_a_team(run, name, status, words):
     output = run(OURS, "status", "-n", name)
-    assert output.status == status
-    assert ("default/web" in output.text) is (status == 1)
+    assert (output.status, words in output.text) == (status, True), output.text
 
 
 @pytest.mark.parametrize("option", ["--from", "--kubeconfig"])

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from ferrolb.cli.metrics_options import metrics_options
-from ferrolb.platform.telemetry import LOG_LEVELS, LogLevelError, configure_logging, get_logger
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -41,7 +40,7 @@ _OPTIONS: Final = (
         "--log-level",
         default="info",
         show_default=True,
-        help=f"One of {', '.join(LOG_LEVELS)}.",
+        help="One of all, debug, info, warn, error, none.",
     ),
     click.option(
         "--lb-class",
@@ -91,6 +90,8 @@ def start_log(ctx: click.Context, level: str, *, without_effect: Iterable[str]) 
     Raises:
         click.ClickException: there is no such level; ends the command with 1.
     """
+    from ferrolb.platform.telemetry import LogLevelError, configure_logging, get_logger
+
     try:
         configure_logging(level)
     except LogLevelError as error:

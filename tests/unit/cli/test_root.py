@@ -10,6 +10,7 @@ import ferrolb
 from ferrolb.cli.listen import LISTEN
 from ferrolb.cli.root import root
 from ferrolb.model.crds import crd_names
+from ferrolb.platform.telemetry import LOG_LEVELS
 
 
 def _run(*arguments):
@@ -93,6 +94,11 @@ print(*heavy & sys.modules.keys(), file=sys.stderr)
         [sys.executable, "-c", source], capture_output=True, text=True, check=True
     )
     assert done.stderr.split() == ["speaker", "status", "--watch"]
+
+
+@pytest.mark.parametrize("program", ["controller", "speaker"])
+def test_a_programs_help_names_the_log_levels(program):
+    assert f"One of {', '.join(LOG_LEVELS)}." in " ".join(_run(program, "--help").output.split())
 
 
 def test_the_controller_does_not_load_the_api_server():

@@ -13,9 +13,13 @@ or traffic from another Service. Any other command is commented out. In particul
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from ferrolb.diagnostics.report import commented_out
+
+type LazyRemedy = Callable[[], Remedy]
+"""A remedy that takes a simulation to find. A finding calls it only if its steps are printed."""
 
 
 @dataclass(frozen=True, slots=True)

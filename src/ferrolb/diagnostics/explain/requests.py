@@ -16,7 +16,6 @@ from ferrolb.diagnostics.explain.edits import (
     usual_edits,
 )
 from ferrolb.diagnostics.explain.events import event_messages
-from ferrolb.diagnostics.explain.remedy import Remedy
 from ferrolb.diagnostics.report import Cause, Severity
 from ferrolb.model import (
     Annotation,
@@ -30,13 +29,14 @@ from ferrolb.model import (
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ferrolb.diagnostics.explain.remedy import LazyRemedy
     from ferrolb.diagnostics.snapshot import Decisions
 
 
 _IGNORED: Final = "AnnotationIgnored"
 
 
-def remedy(decisions: Decisions, service: Service) -> Remedy:
+def remedy(decisions: Decisions, service: Service) -> LazyRemedy:
     """Return an edit of the Service that gets it an address, if there is one."""
     return first_working(decisions, usual_edits(decisions, service))
 
@@ -78,15 +78,17 @@ def bad_request(decisions: Decisions, service: Service, outcome: Outcome) -> Fin
         ref = kubectl.ref_of(service)
         return of_services.BAD_OWN_REQUEST(service=service.key, why=why, ref=ref, source=source)
     text = service.annotation(Annotation.LOAD_BALANCER_IPS) or service.load_balancer_ip
-    fix = Remedy()
+    respelt = []
     if meant := intended_prefixes(text.partition("/")[0]):
         ips = ",".join(str(prefix[0]) for prefix in meant)
         edit = Edit(service, is_respelling=True).without_field()
         edit = edit.annotated(Annotation.LOAD_BALANCER_IPS, ips)
         is_kept = service.load_balancer_ip in {"", text}
-        fix = first_working(decisions, [edit if is_kept else edit.giving_up_address()])
+        respelt.append(edit if is_kept else edit.giving_up_address())
     return of_services.BAD_REQUEST(
-        service=service.key, why=outcome.verdict.explanation, fix=fix or remedy(decisions, service)
+        service=service.key,
+        why=outcome.verdict.explanation,
+        fix=lambda: first_working(decisions, respelt)() or remedy(decisions, service)(),
     )
 
 

@@ -7,6 +7,8 @@ from enum import StrEnum
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ferrolb.model import JsonObject
 
 
@@ -63,7 +65,7 @@ class Answer:
     """The first line of a command's output: what is wrong and why, or that all works."""
     causes: tuple[Cause, ...] = ()
     """The lines below the verdict, the most important first; text output may omit the last."""
-    do: tuple[str, ...] = ()
+    do: Sequence[str] = ()
     """The remedy: commands and comments that can be pasted into a shell together."""
     unknown: tuple[str, ...] = ()
     """Notes on what the command could not read or check, such as forbidden kinds."""

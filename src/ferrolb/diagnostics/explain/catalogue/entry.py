@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
+from functools import cached_property
 from string import Formatter
-from typing import TYPE_CHECKING, cast, override
+from typing import TYPE_CHECKING, cast, overload, override
 
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.remedy import Remedy
@@ -180,17 +181,15 @@ class Entry:
         return self.with_values(values, causes)
 
     def with_values(self, values: Mapping[str, object], causes: Collection[Cause] = ()) -> Finding:
-        """Return a finding of this kind, with its templates filled from a mapping."""
-        lines: list[str] = []
-        fix = values.get("fix")
-        gives_up = isinstance(fix, Remedy) and fix.is_concession
-        for step in sorted(self.do, key=lambda step: gives_up and isinstance(step, Offer)):
-            lines += _lines(step, {**values, "or": "or " if lines else ""})
+        """Return a finding of this kind, with its templates filled from a mapping.
+
+        A value that only the steps use may be a function. It is called if they are printed.
+        """
         return Finding(
             entry=self,
             text=_fill(self.text, values),
             severity=self.severity,
-            do=tuple(lines),
+            do=_Advice(self.do, values),
             causes=tuple(causes),
             objects=frozenset(
                 (kind, name) for kind in self.concerns for name in names_in(values.get(kind))
@@ -207,7 +206,8 @@ class Finding:
     entry: Entry
     text: str
     severity: Severity
-    do: tuple[str, ...]
+    do: Sequence[str]
+    """The remedy's lines. Reading them may simulate edits, so do it only to print them."""
     causes: tuple[Cause, ...]
     objects: frozenset[tuple[Kind, str]]
     values: Mapping[str, object]
@@ -245,7 +245,7 @@ class Finding:
 
     def as_cause(self, subject: str = "also") -> Cause:
         """Return the finding as a detail line to print below a command's verdict."""
-        do = self.do if self.entry.always_advises else ()
+        do = tuple(self.do) if self.entry.always_advises else ()
         return Cause(subject, self.text, self.code, do, is_finding=not self.entry.is_good_news)
 
     def as_json(self) -> JsonObject:
@@ -260,6 +260,44 @@ class Finding:
                 for kind, name in sorted(self.objects)
             ],
         }
+
+
+class _Advice(Sequence[str]):
+    """The lines of a finding's steps, computed on first use."""
+
+    def __init__(self, steps: Sequence[Step], values: Mapping[str, object]) -> None:
+        self._steps = steps
+        self._values = values
+
+    @cached_property
+    def _lines(self) -> tuple[str, ...]:
+        values = {name: each() if callable(each) else each for name, each in self._values.items()}
+        fix = values.get("fix")
+        gives_up = isinstance(fix, Remedy) and fix.is_concession
+        lines: list[str] = []
+        for step in sorted(self._steps, key=lambda step: gives_up and isinstance(step, Offer)):
+            lines += _lines(step, {**values, "or": "or " if lines else ""})
+        return tuple(lines)
+
+    @overload
+    def __getitem__(self, index: int) -> str: ...
+    @overload
+    def __getitem__(self, index: slice[int | None]) -> Sequence[str]: ...
+    @override
+    def __getitem__(self, index: int | slice[int | None]) -> str | Sequence[str]:
+        return self._lines[index]
+
+    @override
+    def __len__(self) -> int:
+        return len(self._lines)
+
+    @override
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Advice | tuple) and self._lines == tuple(other)
+
+    @override
+    def __hash__(self) -> int:
+        return hash(self._lines)
 
 
 def names_in(value: object) -> Iterator[str]:

@@ -56,7 +56,7 @@ def as_causes(findings: Iterable[Finding]) -> tuple[Cause, ...]:
             labels.get(finding.severity, "remark"),
             finding.text,
             finding.code,
-            finding.do,
+            tuple(finding.do),
             finding.severity,
         )
         for finding in findings

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.forwarding import Path, path_through, pod_nodes_of
 from ferrolb.diagnostics.explain.clients import shuts_out
-from ferrolb.diagnostics.explain.gossip import cut_off_nodes
+from ferrolb.diagnostics.explain.gossip import cut_off_nodes, silent_nodes
 from ferrolb.diagnostics.explain.silent_endpoints import stranded_services
 from ferrolb.model import BadAddress, Endpoints, NodeName, ProbeOutcome
 
@@ -51,11 +51,12 @@ class ProbeReports:
         stranded = {
             str(ip) for each, _ in stranded_services(decisions) for ip in addresses_of(each)
         }
+        has_silent_node = bool(silent_nodes(decisions))
         for prober in probers(decisions):
             facts = decisions.facts[prober]
             for lane in facts.lanes:
                 if lane.node not in apart:
-                    self._add(_without(lane, stranded) if stranded else lane)
+                    self._add(_without(lane, stranded) if has_silent_node else lane)
             for probe in () if facts.lanes else facts.probes:
                 self._outcomes[probe.node, probe.pool].add(probe.seen)
         self.suspects = {

@@ -7,7 +7,7 @@ from ipaddress import ip_address
 import pytest
 from tests.programs.asking import containers, explain, explain_node, status, text_of
 from tests.programs.cluster import ALL, in_virtual_time, running
-from tests.programs.objects import NODES, POOL, WEB, joined, link, node, pods, service, spec
+from tests.programs.objects import BGP, NODES, POOL, WEB, joined, link, node, pods, service, spec
 
 from ferrolb.diagnostics.report import Severity
 
@@ -146,3 +146,30 @@ async def test_a_node_whose_addresses_are_kept_for_it_does_not_announce_nothing(
         await asyncio.sleep(5)
         assert (await explain(cluster)).details["nodes"] == ["n1"]
         assert "keeps its addresses" in (await explain_node(cluster, "n1")).verdict
+
+
+@in_virtual_time
+async def test_the_dead_services_are_found_where_not_all_are_examined(monkeypatch):
+    monkeypatch.setattr("ferrolb.diagnostics.explain.service_counts.MAX_EXPLAINED", 5)
+    async with three_nodes() as cluster:
+        pull_cable(cluster)
+        strand_pods(cluster)
+        await asyncio.sleep(REPORTED_S)
+        found = (await status(cluster)).details["services"]["health"]
+        assert {found[f"default/{name}"] for name in ("lost", "lost2", "local")} == {"failing"}
+
+
+@pytest.mark.parametrize("has_route", [False, True])
+@in_virtual_time
+async def test_routed_services_are_in_doubt_only_while_the_lost_node_has_a_route(has_route):
+    async with three_nodes(BGP, spec(POOL, addresses=["10.8.0.0/27"])) as cluster:
+        pull_cable(cluster)
+        strand_pods(cluster)
+        if not has_route:
+            cluster.router.refuse("n1")
+        await asyncio.sleep(REPORTED_S)
+        assert ("n1" in cluster.router.next_hops("10.8.0.0/32")) is has_route
+        found, _ = await health(cluster)
+        assert {found[name] for name in WORKING} == {"inDoubt" if has_route else "ok"}
+        assert found["lost"] == "failing"
+        assert await node_tones(cluster) == [Severity.ERROR, Severity.OK, Severity.OK]

@@ -21,6 +21,7 @@ from tests.programs.objects import (
     PASSWORD,
     PEER,
     POOL,
+    SELECTED,
     WEB,
     annotated,
     assigned,
@@ -166,13 +167,16 @@ async def test_only_a_working_session_stays_with_my_asn(is_working):
 
 @in_virtual_time
 async def test_one_peer_takes_over_the_sessions_of_one_for_each_node():
+    unlabelled = joined(OWN_VALUES, asn("n1", None), asn("n2", None), labelled("Node n1"))
     own = {"peerASN": ASN, "peerAddress": str(GATEWAY), "sourceAddress": "10.255.0.1"}
-    first = spec(
-        "BGPPeer n1", myASN=65001, nodeSelectors=[{"matchLabels": {LABEL: "65001"}}], **own
-    )
-    async with running(SPEAKERS, BGP, OWN_VALUES, first, {PEER: None}) as cluster:
+    first = spec("BGPPeer n1", myASN=65001, nodeSelectors=SELECTED, **own)
+    async with running(ALL, BGP, unlabelled, first, {PEER: None}) as cluster:
         session = cluster.router.sessions["n1"]
-        cluster.change({"BGPPeer n1": None, PEER: FABRIC[PEER]})
+        cluster.change({PEER: FABRIC[PEER]})
+        await cluster.after(HOLD_S)
+        cluster.change(asn("n1", 65001), asn("n2", 65002))
+        assert "state n1 fieldsValid=False *already exists" in await cluster.after(HOLD_S)
+        cluster.change({"BGPPeer n1": None})
         assert (await cluster.after(HOLD_S)).next_hops == ["n1", "n2"]
         cluster.change(source_from("lo"))
         await cluster.after(REPORT_S)

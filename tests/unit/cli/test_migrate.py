@@ -8,6 +8,7 @@ from tests.support.checking import ask, codes_of
 from tests.support.cluster import advertisement, node, pool
 from tests.support.frr_k8s_cluster import left_by_metallb
 from tests.support.metallb_published import FOLDER, MISSING, NEWEST, published
+from tests.support.routing import peer_object
 from tests.unit.cli.migrating import CORDONED, EXCLUDED, IMAGE, WORKLOADS, Saved, check
 from tests.unit.diagnostics.explain.annotated_objects import annotated, holding
 
@@ -260,6 +261,19 @@ def test_way_back_lists_what_would_stop_working(saved):
     assert (answer["status"], answer["code"]) == (1, "severalAddresses")
     assert "rollout undo" not in str(answer["do"])
     assert "rollout undo" in str(saved.check("--back", "--ignore=severalAddresses")["do"])
+
+
+@pytest.mark.parametrize("name", ["my-asn-from-label", "source-address-from"])
+def test_both_ways_warn_that_metallb_ignores_a_nodes_own_values(saved, name):
+    saved.add(annotated(peer_object(), **{name: "lo"}))
+    words = f'MetalLB ignores the annotation "ferrolb.io/{name}" of BGPPeer/router'
+    assert words in str(saved.check()["causes"])
+    saved.roll_out(1, "metallb/{}:v0.16.1")
+    saved.roll_out(2, "ferrolb-{}:1")
+    answer = saved.check("--back")
+    assert (answer["status"], codes_of(answer)) == (0, {"ignoredByMetalLB"})
+    assert words in str(answer["causes"])
+    assert "its own BGPPeer" in str(answer["do"])
 
 
 PUBLISHED = {

@@ -73,6 +73,12 @@ class BgpConfig:
         of_peers = (peer.selectors for peer in (*self.peers, *self.accepted.peers.values()))
         return label_keys(chain(*of_routes, *of_peers))
 
+    @property
+    def wanted_peers(self) -> tuple[BgpPeer, ...]:
+        """`peers`, and those with which this node has no session for lack of its own values."""
+        unserved = {fault.peer.name: fault.peer for fault in self.faults if fault.kept is None}
+        return (*self.peers, *unserved.values())
+
     def advertisements_of(self, pool: PoolName) -> tuple[BgpAdvertisement, ...]:
         """Return all advertisements of a pool."""
         return self.by_pool.get(pool, self.defaults)

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from ipaddress import ip_network
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.facts import PeerValueFacts
 from ferrolb.decisions.config.peer_annotations import ASN_FROM_LABEL, SOURCE_FROM, similar_label
@@ -31,13 +31,13 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
     from ferrolb.decisions.config.bgp import BgpConfig
     from ferrolb.decisions.config.facts import AddressFacts
     from ferrolb.model import BgpPeer, IPAddress, PoolSet
 
-_ADDRESSES_SHOWN = 5
+_ADDRESSES_SHOWN: Final = 5
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,13 +56,13 @@ def with_node_values(
     config: BgpConfig,
     node: PeeringNode,
     *,
-    previous: Mapping[str, BgpPeer],
+    previous: Callable[[], Mapping[str, BgpPeer]],
     pools: PoolSet,
     is_frr: bool,
 ) -> BgpConfig:
     """Return the configuration with the node's own values in its peers, and with their faults.
 
-    `previous` has, by name, the peers whose sessions a mistake must not end. If the node's
+    `previous` returns, by name, the peers whose sessions a mistake must not end. If the node's
     addresses are unknown, a peer may have `source_from` and yet no `source_address`.
     """
     annotated = [peer for peer in config.peers if peer.has_node_values]
@@ -78,9 +78,10 @@ def with_node_values(
     if not (annotated or unlabelled):
         return config
     resolver = _Resolver(node, pools)
-    results = [
-        resolver.resolve(peer, previous.get(peer.name)) for peer in (*annotated, *unlabelled)
-    ]
+    results = [resolver.resolve(peer, None) for peer in (*annotated, *unlabelled)]
+    if node.addresses is None or any(own for _, own in results):
+        before = previous()
+        results = [resolver.resolve(one, before.get(one.name)) for one in (*annotated, *unlabelled)]
     faults: list[PeerFault] = []
     for peer, own in sorted(results, key=lambda result: bool(result[1])):
         if peer is not None and not (own and _conflicts(peer, peers.values(), is_frr=is_frr)):
@@ -154,10 +155,11 @@ class _Resolver:
         """Return the peer as the node is to use it, if at all, and why a value is not found."""
         faults: list[PeerFault] = []
         asn = self._asn(peer, before, faults)
-        source = self._source(peer, before, faults)
+        own = peer.with_asn(asn) if asn else peer
+        source = self._source(own, before, faults)
         lacks_source = source is None and peer.source_from and self._node.addresses is not None
         if asn and not lacks_source:
-            return replace(peer.with_asn(asn), source_address=source), faults
+            return replace(own, source_address=source), faults
         is_edited = before is not None and (
             before.my_asn_label != peer.my_asn_label or before.source_from != peer.source_from
         )

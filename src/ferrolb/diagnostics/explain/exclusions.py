@@ -15,6 +15,7 @@ from ferrolb.diagnostics.explain.catalogue import (
     Finding,
     of_admission,
     of_bgp,
+    of_node_values,
     of_nodes,
     of_pools,
     of_programs,
@@ -153,6 +154,7 @@ def no_node(
     # faults come before what an administrator may have chosen
     order = {
         of_bgp.NO_PEER.code: 2,
+        of_node_values.MISSING.code: 2,
         of_nodes.NO_LOCAL_ENDPOINT.code: 1,
         of_nodes.NOT_SELECTED.code: -1,
     }
@@ -208,7 +210,7 @@ def _selects_a_node(decisions: Decisions, ref: ObjectRef) -> bool:
         )
     configs = map(decisions.bgp, decisions.snapshot.nodes)
     if ref.kind == PEER_KIND:
-        return any(peer.name == ref.name for config in configs for peer in config.peers)
+        return any(peer.name == ref.name for config in configs for peer in config.wanted_peers)
     return any(
         advertisement.name == ref.name
         for config in configs

@@ -39,7 +39,7 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
             return answer_of(found, snapshot, opening, [absent.as_cause(), *going_on])
         return answer_of(found, snapshot, f"Node {name} announces nothing:", going_on)
     apart = [finding.rated(Severity.ERROR) for finding in cut_off(decisions, [name])]
-    sessions = [session_state(decisions, name, peer) for peer in decisions.bgp(name).peers]
+    sessions = [session_state(decisions, name, peer) for peer in decisions.bgp(name).wanted_peers]
     problems = [
         *apart,
         *(finding for finding in sessions if finding.severity is Severity.ERROR),
@@ -115,7 +115,7 @@ def _problems(decisions: Decisions, name: NodeName) -> Iterator[Finding | None]:
         yield segment.no_strict_arp(decisions, [name])
     bgp = decisions.bgp(name)
     routed = [advertisement for of_pool in bgp.by_pool.values() for advertisement in of_pool]
-    if routed and not (bgp.peers or listing or "BGPPeer" in decisions.snapshot.unread):
+    if routed and not (bgp.wanted_peers or listing or "BGPPeer" in decisions.snapshot.unread):
         yield no_peer(decisions, name, advertisement=routed[0])
     yield from shortfalls(decisions, name)
     lost = decisions.view.lost_interfaces.get(name, frozenset())

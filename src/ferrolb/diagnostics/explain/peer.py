@@ -53,7 +53,7 @@ def explain_peer(examination: Examination, name: str) -> Answer:
         node: session_state(decisions, node, peer)
         for node in sorted(snapshot.nodes)
         if node in speakers
-        for peer in decisions.bgp(node).peers
+        for peer in decisions.bgp(node).wanted_peers
         if peer.name == decisions.bgp(node).twins.get(name, name)
     }
     if not states:
@@ -72,7 +72,9 @@ def explain_peer(examination: Examination, name: str) -> Answer:
         return answer_of(found, snapshot, "The", by_nodes(running))
     lacking = {node: finding for node in states for finding in shortfalls(decisions, node, name)}
     states |= {
-        node: finding for node, finding in lacking.items() if states[node].severity is Severity.OK
+        node: finding
+        for node, finding in lacking.items()
+        if states[node].severity is Severity.OK or states[node].entry is of_answers.SESSION_UNKNOWN
     }
     groups = group_by_nodes(states.items())
     also = examination.remarks({Kind.PEER: [name], Kind.OBJECT: [*names_in(ref)]}, states.values())

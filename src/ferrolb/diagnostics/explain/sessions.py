@@ -13,8 +13,16 @@ from ferrolb.decisions.config import (
     without_bfd,
 )
 from ferrolb.diagnostics.explain import kubectl
-from ferrolb.diagnostics.explain.catalogue import Entry, Finding, of_answers, of_bgp, of_nodes
+from ferrolb.diagnostics.explain.catalogue import (
+    Entry,
+    Finding,
+    of_answers,
+    of_bgp,
+    of_node_values,
+    of_nodes,
+)
 from ferrolb.diagnostics.explain.finding import time_of
+from ferrolb.diagnostics.explain.node_values import doubtful_values, no_session
 from ferrolb.diagnostics.explain.peer_users import PeerUsers
 from ferrolb.diagnostics.explain.programs import speaker_complaint, speaker_problem
 from ferrolb.diagnostics.explain.remedy import Remedy
@@ -38,17 +46,22 @@ _FAILURES: Final = {
 }
 
 
-_OF_SOURCE: Final = (of_bgp.COMPETING_SESSION, of_bgp.REJECTED_FROM_SOURCE, of_bgp.SOURCE_MISSING)
-"""The findings that advise a `sourceAddress`, which only one node can have."""
+_OF_SOURCE: Final = {
+    of_bgp.COMPETING_SESSION: of_node_values.COMPETING_SESSION,
+    of_bgp.REJECTED_FROM_SOURCE: of_node_values.REJECTED_FROM_SOURCE,
+    of_bgp.SOURCE_MISSING: of_node_values.SOURCE_MISSING,
+}
+"""The findings that advise a `sourceAddress`, each with its form for a peer of several nodes."""
 
 _CORRECT_AS: Final = "correct peerASN or dynamicASN"
 
 
 def shortfalls(decisions: Decisions, node: NodeName, peer: str = "") -> Iterator[Finding]:
-    """Yield findings for a node's BGP sessions that flap, or lack BFD or graceful restart.
+    """Yield findings for a node's BGP sessions that flap, or are not quite as configured.
 
     Only established sessions count, of `peer` or of all. The worst finding of each comes last.
     """
+    yield from doubtful_values(decisions, node, peer)
     facts = decisions.facts.get(node)
     for session in facts.sessions if facts else ():
         if not session.is_up or peer not in {"", session.peer}:
@@ -89,6 +102,22 @@ def _failure_of(session: SessionFacts, peer: BgpPeer) -> Entry:
     return entry
 
 
+def _for_users(entry: Entry, peer: BgpPeer, users: PeerUsers) -> Entry:
+    """Return the form of a finding whose advice suits all nodes that use the BGPPeer."""
+    is_shared = bool(users.only_this_node().others)
+    has_unlike = bool(users.by_failure().others)
+    if entry is of_bgp.WRONG_OWN_AS and not peer.local_asn:
+        if peer.my_asn_label:
+            return of_node_values.WRONG_AS_IN_LABEL
+        if is_shared:
+            return of_node_values.WRONG_AS_OF_SOME if has_unlike else of_node_values.WRONG_AS_OF_ALL
+    if peer.address is None:
+        return entry
+    if entry is of_bgp.NOT_REACHED and has_unlike and not peer.source_from:
+        return of_node_values.NOT_REACHED
+    return _OF_SOURCE.get(entry, entry) if is_shared or peer.source_from else entry
+
+
 def _source(decisions: Decisions, node: NodeName, session: SessionFacts) -> Iterator[Cause]:
     if session.source:
         known = [str(ip) for ip in decisions.snapshot.node_addresses.get(node, ())]
@@ -110,7 +139,7 @@ def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Findin
     """Return a finding on a node's BGP session with a peer: that it is up (OK), or why not."""
     snapshot = decisions.snapshot
     facts = decisions.facts.get(node)
-    if stopped := speaker_problem(decisions, node):
+    if stopped := speaker_problem(decisions, node) or no_session(decisions, node, peer):
         return stopped
     session = session_of(decisions, node, peer.name)
     router = peer.address or peer.interface
@@ -135,6 +164,7 @@ def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Findin
     ref = kubectl.own_ref(snapshot, PEER_KIND, peer.name)
     is_evident = session.router_asn and isinstance(peer.peer_asn, int)
     users = PeerUsers(decisions, peer, node)
+    entry = _for_users(entry, peer, users)
     last = f"{session.message or 'none'}; down since {time_of(session.since)}"
     return entry(
         node=node,
@@ -144,6 +174,7 @@ def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Findin
         port=session.port,
         source=session.source,
         my_asn=session.my_asn,
+        label=peer.my_asn_label,
         peer_asn=peer.peer_asn,
         message=session.message,
         flaw=session.password_flaw,

@@ -235,8 +235,8 @@ class Announcers:
         if node not in self._facts or node not in self._present.snapshot.nodes:
             return peers
         names = {session.peer for session in self._facts[node].sessions if not session.is_up}
-        down = [_session_of(peer) for peer in self._present.bgp(node).peers if peer.name in names]
-        return [peer for peer in peers if not down or _session_of(peer) not in down]
+        down = [peer.as_session() for peer in self._present.bgp(node).peers if peer.name in names]
+        return [peer for peer in peers if not down or peer.as_session() not in down]
 
     def _family_obstacle(self, node: NodeName, peer: BgpPeer, route: Route) -> Obstacle | None:
         """Return an obstacle if an unchanged BGPPeer's session lacks the route's IP family."""
@@ -280,13 +280,11 @@ def can_bind(present: Decisions, node: NodeName, peer: BgpPeer) -> bool | None:
     """
     if peer.source_address is None:
         return True
+    if peer.source_from:
+        return present.peers.has_source(node, peer)
     facts = present.facts.get(node)
     is_frr_k8s = facts.is_frr_k8s if facts else present.snapshot.installation.bgp_type == "frr-k8s"
     return is_frr_k8s or present.peers.has_source(node, peer)
-
-
-def _session_of(peer: BgpPeer) -> BgpPeer:
-    return replace(peer, node_selectors=())
 
 
 def _pinned_addresses(present: Decisions) -> frozenset[IPAddress]:

@@ -17,7 +17,7 @@ from ferrolb.diagnostics.explain import Kind, ineffective_annotations
 from ferrolb.diagnostics.forecast import Comparison, Effect, EffectCode, Placement
 from ferrolb.diagnostics.plan.connections import ConnectionOutcome, ConnectionPrediction, outlook
 from ferrolb.diagnostics.plan.secrets import check_secrets
-from ferrolb.diagnostics.plan.sessions import check_sources, restarts
+from ferrolb.diagnostics.plan.sessions import check_sources, node_sessions, restarts
 from ferrolb.diagnostics.report import (
     MAX_LINES,
     Answer,
@@ -65,6 +65,7 @@ _PROBLEMS: Final = {
     "invalidConfiguration": "would be invalid",
     "configurationRemark": "may not do what you expect",
     "sourceAddressMissing": "would have no session on some nodes",
+    "nodeValueMissing": "would lack a node's own AS or address",
     "sessionRestart": "would restart sessions",
     "ruleBroken": "would have a rule that Services break",
     "addressesMissing": "would have fewer addresses than it asks for",
@@ -94,6 +95,7 @@ def answer_plan(
         for restart in restarts(comparison.before, comparison.after)
         if restart.peer not in secrets.invalid_peers
     ]
+    sessions = node_sessions(comparison.before, comparison.after)
     sources = check_sources(comparison.before, comparison.after)
     remarks = (
         *secrets.problems,
@@ -142,12 +144,14 @@ def answer_plan(
                 for key in violation.services
             )
             answer = replace(answer, causes=(*answer.causes, *violation_lines))
+        answer = replace(answer, causes=(*answer.causes, *(one.as_cause() for one in sessions)))
         return _with_table(answer, effects, footer=footer, is_wide=output == "wide")
     details: JsonObject = {
         "changes": [_json(effect, outlooks[effect.key]) for effect in effects],
         "unchanged": kept,
         "brokenRules": [*map(_violation_json, violations)],
         "restartedSessions": [restart.as_json() for restart in restarted],
+        "nodeSessions": [session.as_json() for session in sessions],
     }
     return replace(answer, details=details)
 

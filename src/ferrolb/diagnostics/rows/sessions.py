@@ -70,7 +70,7 @@ def session_rows(decisions: Decisions) -> list[SessionRow]:
         _row(decisions, node, peer)
         for node in sorted(snapshot.nodes, key=natural)
         if node in speakers
-        for peer in sorted(decisions.bgp(node).peers, key=lambda peer: natural(peer.name))
+        for peer in sorted(decisions.bgp(node).wanted_peers, key=lambda peer: natural(peer.name))
     ]
 
 
@@ -88,6 +88,8 @@ def _row(decisions: Decisions, node: NodeName, peer: BgpPeer) -> SessionRow:
             bgp = Status(Severity.OK, "up", since=session.since)
         else:
             bgp = Status(Severity.ERROR, "down", found.text, session.since, code)
+    elif peer not in decisions.bgp(node).peers:  # the node lacks its own AS number or address
+        bgp = Status(Severity.ERROR, "not started", found.text, code=code)
     elif facts is None or facts.is_frr_k8s or "sessions" in facts.truncated:
         why = "frr-k8s has the session" if facts and facts.is_frr_k8s else "no report was read"
         bgp = Status(Severity.UNKNOWN, "unknown", why, code=code)

@@ -7,17 +7,31 @@ so they are resolved once for all nodes, and only the node's own are resolved as
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from operator import attrgetter
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.config import LabelIndex, read_peer
+from ferrolb.decisions.config import (
+    PEER_VALUES,
+    AddressFacts,
+    LabelIndex,
+    PeeringNode,
+    read_peer,
+    reported_peers,
+    with_node_values,
+)
 from ferrolb.model import text_at
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
-    from ferrolb.decisions.config import AcceptedBgp, BgpConfig, ConfigurationObjects, PoolConfig
+    from ferrolb.decisions.config import (
+        AcceptedBgp,
+        BgpConfig,
+        ConfigurationObjects,
+        NodeFacts,
+        PoolConfig,
+    )
     from ferrolb.diagnostics.snapshot.cluster import Snapshot
     from ferrolb.model import BgpPeer, Json, NodeName
 
@@ -25,11 +39,12 @@ if TYPE_CHECKING:
 class NodeBgp:
     """Resolves the BGP objects of one snapshot for its nodes. Secrets are not read."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - the parts of one snapshot
         self,
         snapshot: Snapshot,
         objects: ConfigurationObjects,
         *,
+        facts: Mapping[NodeName, NodeFacts],
         pools: PoolConfig,
         accepted: AcceptedBgp,
         reported: Mapping[NodeName, AcceptedBgp],
@@ -41,6 +56,8 @@ class NodeBgp:
         what the cluster has `accepted`.
         """
         self.nodes = snapshot.nodes
+        self._listed = snapshot.node_addresses
+        self._facts = facts
         self._bgp_type = snapshot.installation.bgp_type
         self._objects = objects
         self._pools = pools
@@ -52,8 +69,21 @@ class NodeBgp:
     def of(self, node: NodeName) -> BgpConfig:
         """Return a node's configuration; its advertisements know only this node's routers."""
         if node not in self._configs:
-            self._configs[node] = self._resolve(node)
+            self._configs[node] = self._with_values(node, self._resolve(node))
         return self._configs[node]
+
+    @cached_property
+    def has_node_values(self) -> bool:
+        """Whether a BGPPeer takes the AS number or the source address from each node."""
+        return any(peer.has_node_values for peer in self._sessions) or any(
+            facts.peer_values for facts in self._facts.values()
+        )
+
+    @cached_property
+    def asns(self) -> frozenset[frozenset[int]]:
+        """The nodes' AS numbers: one set for all nodes that have the same ones."""
+        own = (frozenset(peer.my_asn for peer in self.of(node).peers) for node in self.nodes)
+        return frozenset(filter(None, own))
 
     def whole(self, node: NodeName) -> BgpConfig:
         """Return a node's configuration from all BGPPeers, which takes longer."""
@@ -82,6 +112,47 @@ class NodeBgp:
             return self.whole(node)  # what is held back depends on the routers of all nodes
         others = (*config.other_peers, *(peer for peer in self._sessions if peer.name not in names))
         return replace(config, other_peers=tuple(sorted(others, key=attrgetter("name"))))
+
+    def _with_values(self, node: NodeName, config: BgpConfig) -> BgpConfig:
+        if not self.has_node_values:
+            return config
+        peering = PeeringNode(
+            name=node,
+            labels=self.nodes[node].labels,
+            addresses=self._addresses(node, config),
+            listed=self._listed.get(node, ()),
+        )
+        return with_node_values(
+            config,
+            peering,
+            previous=partial(self._previous, node, config),
+            pools=self._pools.pools,
+            is_frr=self._bgp_type == "frr-k8s",
+        )
+
+    def _addresses(self, node: NodeName, config: BgpConfig) -> Sequence[AddressFacts] | None:
+        facts = self._facts.get(node)
+        if facts is None or "interface_addresses" in facts.truncated:
+            return None
+        if PEER_VALUES in facts.features:
+            return facts.interface_addresses
+        # an older speaker reports no interfaces, which only a CIDR outside of VRFs can do without
+        asking = [peer for peer in config.peers if peer.source_from]
+        if not facts.addresses or any(
+            isinstance(one.source_from, str) or one.vrf for one in asking
+        ):
+            return None
+        return [AddressFacts(address=address, interface="") for address in facts.addresses]
+
+    def _previous(self, node: NodeName, config: BgpConfig) -> Mapping[str, BgpPeer]:
+        """Return the peers whose sessions the node's speaker would keep in spite of a mistake."""
+        facts = self._facts.get(node)
+        if not (earlier := self._earlier_with(node)):
+            return reported_peers(config, facts.peer_values if facts else ())
+        before = earlier.of(node)
+        down = {session.peer for session in (facts.sessions if facts else ()) if session.failure}
+        down -= {fault.peer.name for fault in before.faults}
+        return {peer.name: peer for peer in before.peers if peer.name not in down}
 
     def _earlier_with(self, node: NodeName) -> NodeBgp | None:
         return self._earlier if self._earlier and node in self._earlier.nodes else None

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from ferrolb.decisions.config import PEER_VALUES
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -46,10 +48,16 @@ class Peers:
         if source is None or source.is_loopback:
             return True
         facts = self._facts.get(node)
+        if facts and any(own.address == str(source) for own in facts.interface_addresses):
+            return True
         if facts and facts.addresses and not source.is_link_local:
             return str(source) in facts.addresses
         owners = [name for name, own in self._snapshot.node_addresses.items() if source in own]
         return node in owners if owners else None
+
+    def ignores_node_values(self, node: NodeName) -> bool:
+        """Return whether a node's speaker is from before the BGPPeers' annotations."""
+        return node in self._facts and PEER_VALUES not in self._facts[node].features
 
     def state_of(self, node: NodeName, peer: BgpPeer) -> SessionState:
         """Return the state of a node's session."""

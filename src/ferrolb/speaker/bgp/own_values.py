@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config import (
@@ -52,7 +53,7 @@ class OwnValues:
         config = with_node_values(
             config,
             node,
-            previous=self._previous(config),
+            previous=partial(self._previous, config),
             pools=pools,
             is_frr=self._options.is_frr_k8s,
         )

@@ -156,14 +156,14 @@ COMPETING_SESSION = Entry(
     ),
     meaning="Another program on the node speaks BGP, often the CNI plugin.",
     remedy=(
-        "Stop that program's session. Or give each node its own BGPPeer, with a second address of "
-        "the node as `sourceAddress`."
+        "Stop that program's session. Or give each node a second address, and select it with "
+        "`ferrolb.io/source-address-from`."
     ),
 )
 OTHER_BGP_PROGRAM = COMPETING_SESSION.variant(
     "{program} also speaks BGP, and a router accepts one session per address",
     "if both use one router, set sourceAddress to a second address of the node",
-    "a source address belongs to one node, so each node needs its own BGPPeer with nodeSelectors",
+    "for several nodes, use the annotation ferrolb.io/source-address-from instead",
     severity=Severity.WARNING,
 )
 

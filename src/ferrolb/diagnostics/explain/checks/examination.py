@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.config import PEER_KIND
 from ferrolb.diagnostics.explain.catalogue import Kind
 from ferrolb.diagnostics.explain.checks.assignments import (
     KEPT_ADDRESSES,
@@ -22,6 +23,7 @@ from ferrolb.diagnostics.explain.checks.replies import REPLY_PATH, REPLY_RULES
 from ferrolb.diagnostics.explain.checks.spread import SPREAD
 from ferrolb.diagnostics.explain.configuration import broken_rules, configuration_remarks
 from ferrolb.diagnostics.explain.events import REVIEWED_KINDS, other_warnings
+from ferrolb.diagnostics.explain.node_values import unserved_nodes
 from ferrolb.diagnostics.explain.probes import ProbeReports
 from ferrolb.diagnostics.explain.programs import program_remarks
 
@@ -32,11 +34,23 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.report import Cause
     from ferrolb.diagnostics.snapshot import Decisions
 
-_SURROUNDINGS: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK, REPLY_PATH, REPLY_RULES, LEFTOVERS)
+_NODE_VALUES: Final = Check("nodes' own BGP values", unserved_nodes, ("Node", PEER_KIND))
+
+_SURROUNDINGS: Final = (
+    STRICT_ARP,
+    *CLUSTER,
+    *HEALTH,
+    _NODE_VALUES,
+    *NETWORK,
+    REPLY_PATH,
+    REPLY_RULES,
+    LEFTOVERS,
+)
 PREFLIGHT: Final = (OVERWRITTEN, *_SURROUNDINGS, KEPT_ADDRESSES)
 
 STATUS: Final = (
     *HEALTH,
+    _NODE_VALUES,
     *FAILOVER,
     ANNOUNCERS,
     LEADER,

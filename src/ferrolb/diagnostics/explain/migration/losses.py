@@ -7,10 +7,12 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.config import (
+    ASN_FROM_LABEL,
     BGP_ADVERTISEMENT_KIND,
     L2_ADVERTISEMENT_KIND,
     PEER_KIND,
     POOL_KIND,
+    SOURCE_FROM,
     own_annotations,
 )
 from ferrolb.decisions.ipam import claim_of
@@ -34,6 +36,11 @@ _ANNOTATED: Final = (POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND, P
 KINDS: Final = ("Service", "Node", *_ANNOTATED)
 """The kinds that must be readable to find everything that a return to MetalLB would break."""
 
+_WITHOUT_NODE_VALUES: Final = {
+    ASN_FROM_LABEL: "all use myASN",
+    SOURCE_FROM: "connect from the address that the kernel chooses",
+}
+
 
 def losses(decisions: Decisions) -> Iterator[Finding]:
     """Yield findings for extra addresses, classes and annotations that MetalLB does not support."""
@@ -55,7 +62,10 @@ def losses(decisions: Decisions) -> Iterator[Finding]:
     if classes[1:]:
         yield of_migration.SEVERAL_CLASSES(classes=describe_classes(classes))
     for name, objects in sorted(_objects_by_annotation(snapshot).items()):
-        yield of_migration.ANNOTATION_LOST(annotation=name, objects=objects)
+        if effect := _WITHOUT_NODE_VALUES.get(name):
+            yield of_migration.NODE_VALUES_LOST(annotation=name, objects=objects, effect=effect)
+        else:
+            yield of_migration.ANNOTATION_LOST(annotation=name, objects=objects)
 
 
 def _needs_opt_in(decisions: Decisions, service: Service) -> bool:

@@ -57,6 +57,7 @@ _CHECKS: Final = (
     (services.fields, ()),
     (routing.frr_mode, ()),
     (routing.peer_fields, ()),
+    (routing.node_values, ()),
     (routing.hold_time, ()),
     (routing.families, ()),
     (routing.minimum_ttl, ()),

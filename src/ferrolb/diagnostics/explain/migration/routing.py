@@ -5,11 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import (
+    ASN_FROM_LABEL,
     BFD_PROFILE_KIND,
     DUAL_STACK_FIELD,
     PEER_KIND,
+    SOURCE_FROM,
     frr_endpoints,
     has_older_crd,
+    own_annotations,
     read_bfd_profile,
     read_peer,
 )
@@ -79,6 +82,15 @@ def peer_fields(migration: Migration) -> Iterator[Finding]:
                 fields=" and ".join(fields),
                 fix=kubectl.patch_spec(ref, dict.fromkeys(fields)),
             )
+
+
+def node_values(migration: Migration) -> Iterator[Finding]:
+    """Yield a finding for each annotation of BGPPeers that MetalLB has ignored so far."""
+    peers = migration.snapshot.own(PEER_KIND)
+    for name in (ASN_FROM_LABEL, SOURCE_FROM):
+        refs = (ref_to(PEER_KIND, peer) for peer in peers if name in own_annotations(peer))
+        if objects := [f"{ref.kind}/{ref.name}" for ref in refs]:
+            yield of_migration.NODE_VALUES_APPLY(annotation=name, objects=objects)
 
 
 def hold_time(migration: Migration) -> Iterator[Finding]:

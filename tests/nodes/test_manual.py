@@ -1,6 +1,7 @@
 """README, tutorial, recipes, "Before production" and the upgrade, followed in one cluster.
 
 The recipe for a second network needs other cables: `tests/lab/test_replies.py` follows it.
+So does the one for a fabric, which `tests/lab/test_fabric.py` follows.
 """
 
 import json
@@ -60,7 +61,7 @@ def follow_pages(cluster):
     reader.follow("docs/tutorial.md", skip=["Install", "Run a web server"])
     reader.follow_until("docs/recipes/addresses.md", "Give a Gateway its address")
     reader.follow_until("docs/recipes/layer2.md", "Serve a second network")
-    reader.follow("docs/recipes/bgp.md", skip=["Other kinds of session"])
+    reader.follow_until("docs/recipes/bgp.md", "Give each node its own AS")
     cluster.kubectl("delete", "bgppeer/rack-b", SYSTEM)  # the lab has no such router
 
 

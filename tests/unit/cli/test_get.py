@@ -155,6 +155,13 @@ def test_a_large_cluster_is_listed_whole_with_the_cause_of_a_fault(tmp_path):
     assert [(item["nodes"], item["state"]) for item in rest] == [(["n1"], "announced")] * 311
 
 
+def test_a_namespace_of_a_large_cluster_is_examined_as_by_status(tmp_path):
+    many = (one for n in range(310) for one in served(f"s{n}", f"10.0.{n // 200 + 1}.{n % 200}"))
+    idle = bad_day.load_balancer("idle", "10.0.2.200", "n1", endpoint="")
+    path = save(tmp_path, [*OURS, pool("many", "10.0.1.0-10.0.2.255"), *many, *idle])
+    assert [item["code"] for item in items(path, f"services -n {SHOP}")] == ["noEndpoint"]
+
+
 def test_text_from_the_cluster_cannot_steer_the_terminal(tmp_path):
     path = save(tmp_path, [*OURS, node("n3\x1b[2J"), facts(version="1\n2")])
     assert [row[:2] for row in table(path, "nodes")[1::2]] == [

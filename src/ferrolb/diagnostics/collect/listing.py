@@ -132,11 +132,11 @@ async def _read_verdicts(reader: SnapshotReader, namespace: str) -> Verdicts:
     reader.require_installation()
     await reader.read_announcements()
     decisions = Decisions(reader.snapshot())
-    if needs_explanations(decisions):
-        await asyncio.gather(read_causes(reader), reader.read_endpoints())
+    if namespace or needs_explanations(decisions):
+        await asyncio.gather(read_causes(reader, namespace), reader.read_endpoints())
         await read_programs(reader)
         decisions = Decisions(reader.snapshot())
-    return Verdicts(ServiceCounts(decisions))
+    return Verdicts(ServiceCounts(decisions, namespace))
 
 
 async def _read_installation(reader: SnapshotReader, wanted: Wanted, *kinds: str) -> None:

@@ -92,6 +92,8 @@ def test_the_demo_shows_the_chapter_traffic_and_a_failover(kept):
     assert "\x1b[" not in kept.shown
     described = r'Normal +nodeAssigned +\S+ +metallb-speaker +announcing from node "n\d"'
     assert re.search(described, kept.shown)
+    listed = r"^default +named-pool +192\.168\.100\.5 .* n\d +announced$"
+    assert re.search(listed, kept.shown.partition("$ ferrolb get services")[2], re.MULTILINE)
     for address, pods in (("192.168.100.5", "service"), ("172.31.249.7", "web")):
         answered = rf'curl http://{re.escape(address)}/ .*\n{{"pod": "{pods}-[ab]"'
         assert re.search(answered, kept.shown)
@@ -146,7 +148,7 @@ def test_every_service_of_a_kept_demo_answers_at_its_address(kept):
 
 def test_what_a_kept_demo_says_to_type_works_in_another_terminal(kept):
     commands = [line for line in kept.hints if not line.startswith("export ")]
-    assert len(commands) == 5
+    assert len(commands) == 6
     for command in commands:
         if "--watch" not in command:
             kept.type(command)

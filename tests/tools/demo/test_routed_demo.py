@@ -31,5 +31,6 @@ def test_a_node_leaves_a_router_s_table_and_no_request_is_lost(flags) -> None:
     assert sorted(re.findall(r"via (\S+)", before)) == hops
     assert sorted(re.findall(r"via (\S+)", after)) == hops[1:]
     assert re.search(r"^router +10\.99\.0\.2 +64513 +Established ", done.stdout, re.MULTILINE)
+    assert re.search(r"^n3 +router +10\.99\.0\.2 +64512 +64513 +up$", done.stdout, re.MULTILINE)
     assert "every one was answered" in done.stdout
     assert ("\n0 of 50 open connections broke" in done.stdout) is bool(flags)

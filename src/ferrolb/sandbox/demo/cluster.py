@@ -66,10 +66,10 @@ class Cluster:
             raise DemoError(f"kubectl {' '.join(arguments)} failed: {done.stderr.strip()}")
         return done.stdout
 
-    def explain(self, service: str) -> str:
-        """Run `ferrolb explain` and return what it prints; raise DemoError if it has no answer."""
+    def ferrolb(self, command: str) -> str:
+        """Run a diagnosis; return its command line and output. Raise DemoError if it has none."""
         done = subprocess.run(
-            [sys.executable, "-m", "ferrolb", "explain", "service", service],
+            [sys.executable, "-m", "ferrolb", *command.split()],
             env={**os.environ, "KUBECONFIG": str(self.kubeconfig)},
             capture_output=True,
             text=True,
@@ -77,8 +77,8 @@ class Cluster:
             timeout=60,
         )
         if done.returncode not in (0, 1) or not done.stdout:
-            raise DemoError(f"ferrolb explain failed: {(done.stdout + done.stderr).strip()}")
-        return done.stdout
+            raise DemoError(f"ferrolb {command} failed: {(done.stdout + done.stderr).strip()}")
+        return f"$ ferrolb {command}\n{done.stdout}"
 
     def check(self) -> None:
         """Raise DemoError with the end of its log if a program has ended."""

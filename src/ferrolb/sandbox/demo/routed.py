@@ -62,14 +62,20 @@ def run_bgp_demo(options: LabOptions, *, keep: bool, say: Say, is_short: bool = 
         await_true(
             f"the router has a way by each of {', '.join(nodes)}", lambda: _ways(lab) == nodes
         )
-        say("\n== 3. The sessions, as the router and a node see them\n\n")
+        await_true("the speakers report their sessions", lambda: _count_up(up) == len(nodes))
+        say("\n== 3. The sessions, as the router, the cluster and a node see them\n\n")
         _show(lab, HOST, router.sessions, say)
+        say(up.ferrolb("get sessions"))
         _show(lab, nodes[0], ["ferrolb", "bgp"], say)
         _show_traffic(lab, nodes, say)
         with counting_broken(lab, ADDRESS, say) if options.keeps_connections else nullcontext():
             _show_drain(up, lab, say)
         if keep:
             stay(up, _hint(lab), say)
+
+
+def _count_up(up: Cluster) -> int:
+    return up.ferrolb("get sessions").split().count("up")
 
 
 def _show_traffic(lab: Lab, nodes: Sequence[str], say: Say) -> None:

@@ -83,7 +83,7 @@ def await_owner(witness: Witness, ip: IPAddress) -> str:
 
 def show_traffic(lab: Lab, judge: Judge, say: Say) -> None:
     """Reach the pods through the addresses."""
-    say("\n== Traffic, from a client on the segment\n\n")
+    say("\n== Traffic, from a client on the segment\n")
     for service, address in REACHABLE:
         owner = await_owner(judge.witness, ip_address(address))
         _show_curl(lab, address, f"{service}, announced by {owner}", say)
@@ -128,23 +128,23 @@ def show_failover(lab: Lab, judge: Judge, say: Say) -> None:
     ip = ip_address(address)
     owner = await_owner(judge.witness, ip)
     with counting_broken(lab, address, say):
-        say(f"\n== The speaker of {owner} is killed\n\n")
+        say(f"\n== The speaker of {owner} is killed\n")
         _strike(lab, judge, owner, ("kill",), say)
         time.sleep(_ABSENT_S)
         lab.exec(CLIENT, ["ip", "neighbour", "flush", "to", address])
         answering = await_owner(judge.witness, ip)
-        say(f"\n{address} {'stays with' if answering == owner else 'has moved to'} {answering}.\n")
+        say(f"{address} {'stays with' if answering == owner else 'has moved to'} {answering}.\n")
         _show_curl(lab, address, "a client that has to ask for the address again", say)
-        say(f"\n== The speaker of {owner} is started again\n\n")
+        say(f"\n== The speaker of {owner} is started again\n")
         _show_return(lab, judge, owner, ("kill",), say)
     with counting_broken(lab, address, say):
-        say(f"\n== {owner} dies: it loses cable and power\n\n")
+        say(f"\n== {owner} dies: it loses cable and power\n")
         since = _strike(lab, judge, owner, ("port-down", "kill"), say)
         successor, at = _await_successor(judge.witness, ip, owner, since=since)
-        say(f"\n{successor} announced {address} after {(at - since) * 1000:.0f} ms.\n")
+        say(f"{successor} announced {address} after {(at - since) * 1000:.0f} ms.\n")
         say(_FAILOVER_TIME)
         _show_curl(lab, address, f"{service}, announced by {successor}", say)
-    say(f"\n== {owner} comes back: its cable is reconnected, its speaker started\n\n")
+    say(f"\n== {owner} comes back: its cable is reconnected, its speaker started\n")
     _show_return(lab, judge, owner, ("port-down", "kill"), say)
     _judge(judge, say)
 
@@ -154,7 +154,7 @@ def show_maintenance(up: Cluster, lab: Lab, judge: Judge, say: Say) -> None:
     _, address = REACHABLE[0]
     ip = ip_address(address)
     owner = await_owner(judge.witness, ip)
-    say(f"\n== {owner} goes into maintenance, and returns\n\n")
+    say(f"\n== {owner} goes into maintenance, and returns\n")
     with counting_broken(lab, address, say):
         for change in (f"{_MAINTENANCE}=true", f"{_MAINTENANCE}-"):
             former, since = await_owner(judge.witness, ip), time.monotonic()
@@ -195,7 +195,7 @@ def _show_return(lab: Lab, judge: Judge, node: str, faults: tuple[str, ...], say
         time.sleep(_POLL_S)
     time.sleep(_LOOK_BACK_S)
     owner = await_owner(judge.witness, ip)
-    say(f"\n{owner} answers for {address} {'again' if owner == node else 'still'}.\n")
+    say(f"{owner} answers for {address} {'again' if owner == node else 'still'}.\n")
 
 
 def _judge(judge: Judge, say: Say) -> None:

@@ -41,7 +41,6 @@ _SECTION: Final = re.compile(r"33\.9\.\d ")
 
 WHAT_NEXT: Final = """
 == What to try next
-
   make run KEEP=1        keep this cluster, and use kubectl on it
   make run MODE=bgp      a router, ECMP, and a node that is drained
   make run ARGS=--full   every manifest and listing of these steps
@@ -68,7 +67,7 @@ def run_demo(options: LabOptions, *, keep: bool, say: Say, is_short: bool = Fals
     ):
         say(f"The cluster is up ({time.monotonic() - began:.1f} s).\n")
         steps = [step for step in STEPS if up.lab is not None or not step.needs_lab]
-        say("\n== Pools, Pods and Services are applied\n\n" if is_short else "")
+        say("\n== Pools, Pods and Services are applied\n" if is_short else "")
         for number, step in enumerate(steps, start=1):
             (_sum_up if is_short else _show)(up, step, heading=f"{number}. {step.title}", say=say)
         if not is_short:
@@ -76,6 +75,7 @@ def run_demo(options: LabOptions, *, keep: bool, say: Say, is_short: bool = Fals
         say(f"\nEvery Service got what it must, in {time.monotonic() - began:.1f} s.\n")
         if up.lab is not None and up.judge is not None:
             show_traffic(up.lab, up.judge, say)
+            say("\n" + up.ferrolb("get services"))
             if options.keeps_connections:
                 show_maintenance(up, up.lab, up.judge, say)
             show_failover(up.lab, up.judge, say)
@@ -114,7 +114,7 @@ def _sum_up(up: Cluster, step: Step, *, heading: str, say: Say) -> None:
     results += (f"{service} stays <pending>" for service, _ in step.refused)
     say(f"{_SECTION.sub('', heading):38} {', '.join(results) or step.says}\n")
     for service, _ in step.refused:
-        say(indent(f"$ ferrolb explain service {service}\n{up.explain(service)}", "     "))
+        say(indent(up.ferrolb(f"explain service {service}"), "     "))
 
 
 def _show(up: Cluster, step: Step, *, heading: str, say: Say) -> None:
@@ -127,8 +127,7 @@ def _show(up: Cluster, step: Step, *, heading: str, say: Say) -> None:
     if step.describe:
         describe(up, step.describe, say)
     for service, _ in step.refused:
-        say(f"\n$ ferrolb explain service {service}\n")
-        say(up.explain(service))
+        say("\n" + up.ferrolb(f"explain service {service}"))
 
 
 def _notify_judge(judge: Judge, step: Step) -> None:
@@ -193,6 +192,7 @@ def stay(up: Cluster, hint: str, say: Say) -> None:
             "\nThe cluster stays up. In another terminal:\n\n"
             + (f"  {path}\n" if path else "")
             + f"  export KUBECONFIG={up.kubeconfig}\n"
+            "  ferrolb get services\n"
             "  kubectl get svc -A --watch\n"
             f"{hint}"
             f"Logs are in {up.folder if up.lab is None else up.lab.folder}. "

@@ -142,7 +142,7 @@ def test_missing_rights_are_shown(cluster, tmp_path, user, verbs, cause):
 
 
 @pytest.mark.rule("UI-3")
-def test_changes_need_no_list_and_an_outage_hides_the_old_state(cluster, tmp_path):
+def test_changes_need_no_list_and_an_outage_keeps_the_last_state(cluster, tmp_path):
     def lists():
         metrics = cluster.kubectl("get", "--raw=/metrics")
         lines = re.findall(r"^apiserver_request_total.*", metrics, re.MULTILINE)
@@ -156,9 +156,10 @@ def test_changes_need_no_list_and_an_outage_hides_the_old_state(cluster, tmp_pat
         assert lists() == before != []
         cluster.kill_server()
         for path in ("services", "?q=new"):
-            assert "default/new" not in ui.wait_text(path, "No API server answers")
+            text = ui.wait_text(path, "No API server answers")
+            assert re.search(r"Not current: this is the state of .+ UTC\..+default/new", text)
         cluster.restart_server()
-        ui.wait_text("services", "default/new")
+        wait_until("the page is current", lambda: "Not current" not in ui.text("services"))
 
 
 @pytest.mark.rule("UI-3")

@@ -57,18 +57,32 @@ def test_the_summary_is_on_the_first_screen_and_no_address_wraps(page, saved, wi
             examine(page, f"bad-day-{width}-{view.partition('?')[0]}")
 
 
-def test_the_button_copies_all_lines_of_its_commands(page, saved):
+def copied(page, step):
     page.context.grant_permissions(["clipboard-read", "clipboard-write"])
-    page.goto(f"{saved.address}sessions")
-    button = page.locator("#faults").get_by_role("button").last
+    button = step.get_by_role("button")
     button.press("Enter")
     expect(button).to_have_text("Copied")
-    assert page.evaluate("() => navigator.clipboard.readText()") == (
-        "# set remote-as 64512 for the nodes on the router\n"
-        f"# or correct myASN, but only for {LAST}: this BGPPeer also serves {FIRST}, {DEAD}\n"
-        f"# for that, create a second BGPPeer with nodeSelectors, and leave {LAST} out of this "
-        "one: kubectl edit -n metallb-system bgppeer.metallb.io/tor-b"
-    )
+    return page.evaluate("() => navigator.clipboard.readText()")
+
+
+def test_advice_has_no_button_and_its_command_is_copied_alone(page, saved):
+    page.goto(f"{saved.address}sessions")
+    steps = page.locator("#faults .do").last.get_by_role("listitem")
+    expect(steps.first).to_have_text("set remote-as 64512 for the nodes on the router")
+    edit = "kubectl edit -n metallb-system bgppeer.metallb.io/tor-b"
+    assert copied(page, steps.filter(has_text="create a second BGPPeer")) == edit
+
+
+def test_each_alternative_has_its_own_button_beside_its_side_effect(page, saved):
+    page.goto(f"{saved.address}service?name={SHOP}/outside")
+    steps = page.locator(".do").get_by_role("listitem")
+    expect(steps).to_contain_text(["add that address to a pool", "gives up the address"])
+    examine(page, "alternatives")
+    assert [copied(page, step) for step in steps.all()] == [
+        "kubectl edit -n metallb-system ipaddresspools",
+        f"kubectl patch -n {SHOP} service/outside --type=merge "
+        """-p '{"spec":{"loadBalancerIP":null}}'""",
+    ]
 
 
 def test_without_a_clipboard_the_button_selects_the_commands(page, saved):
@@ -90,6 +104,70 @@ def test_filters_and_order_keep_each_other(page, saved):
     expect(rows).to_have_text([f"{SHOP}/payment-gateway-frontend-{n}" for n in (45, 44, 43, 42)])
     page.get_by_role("link", name="Show all").click()
     expect(rows).to_have_count(53)
+
+
+def test_a_search_survives_a_reload(page, saved):
+    page.goto(f"{saved.address}?q=dns")
+    page.keyboard.press("Control+k")
+    page.keyboard.type("mail")
+    page.reload()
+    expect(page.get_by_role("searchbox")).to_have_value("mail")
+    expect(page.locator("h1")).to_have_text("1 result for “mail”")
+
+
+def test_after_back_the_filters_match_the_rows(page, saved):
+    page.goto(f"{saved.address}services")
+    menu = page.get_by_label("Pool", exact=True)
+    for name in ("dns", "office-network-frankfurt"):
+        menu.select_option(name)
+        with page.expect_navigation():
+            page.get_by_role("button", name="Filter").click()
+    page.go_back()
+    expect(page.get_by_role("rowheader")).to_have_text([f"{SHOP}/dns"])
+    expect(menu).to_have_value("dns")
+
+
+def test_status_has_the_addresses_in_use_of_all_pools(page, saved):
+    page.goto(saved.address)
+    expect(page.locator("#usage").get_by_role("link")).to_have_text(
+        ["47 of 67 IPv4", "2 of 16 IPv6"]
+    )
+
+
+def test_the_search_finds_ports_pools_and_peers(page, saved):
+    page.goto(saved.address)
+    for text, names in {
+        "587": [f"{SHOP}/mail"],
+        "udp/53": [f"{SHOP}/dns"],
+        "office-network-frankfurt mail": [f"{SHOP}/mail"],
+        "tor-b": ["tor-b BGPPeer"],
+    }.items():
+        page.get_by_role("searchbox").fill(text)
+        expect(page.locator("h1")).to_contain_text(text)
+        expect(page.get_by_role("rowheader")).to_have_text(names)
+    follow(page, "tor-b")
+    expect(page.locator("#answer")).to_contain_text("expects another AS than 64512")
+
+
+def test_the_filter_takes_an_address_with_a_port(page, saved):
+    page.goto(f"{saved.address}services")
+    page.get_by_label("Name or address").fill("192.168.100.200:53")
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("rowheader")).to_have_text([f"{SHOP}/dns"])
+
+
+def test_names_and_addresses_are_in_numeric_order(page, saved):
+    rows = page.get_by_role("rowheader")
+    page.goto(f"{saved.address}nodes")
+    expect(rows).to_have_text([FIRST, DEAD, LAST])
+    addresses = page.get_by_role("row", name=FIRST).locator(".to-address")
+    expect(addresses).to_have_text([f"192.168.100.{n}" for n in range(90, 106, 2)])
+    page.get_by_role("searchbox").fill("frontend")
+    expect(rows).to_have_text([f"{SHOP}/payment-gateway-frontend-{n}" for n in range(15)])
+    page.get_by_role("searchbox").fill("192.168.100.")
+    expect(page.locator(".to-address")).to_have_text(
+        [f"192.168.100.{n}" for n in (1, 2, *range(90, 103))]
+    )
 
 
 def test_an_update_keeps_what_the_user_has_chosen_and_folded(page, tmp_path):

@@ -22,7 +22,7 @@ def test_find_out_why_a_service_is_pending(page, ui):
     expect(page.get_by_role("list", name="Current problems")).to_contain_text("default/shop")
     follow(page, "default/shop")
     expect(page.locator("#verdict")).to_have_text(re.compile(r'no address: .*"dmz".*default/mail'))
-    expect(page.locator("pre")).to_contain_text("kubectl")
+    expect(page.locator("pre").first).to_contain_text("kubectl")
 
 
 def test_find_the_free_addresses_of_a_pool(page, ui):

@@ -16,7 +16,7 @@ from ferrolb.diagnostics.explain.edits import (
     usual_edits,
 )
 from ferrolb.diagnostics.explain.events import event_messages
-from ferrolb.diagnostics.report import Cause, Severity
+from ferrolb.diagnostics.report import Cause, Severity, command
 from ferrolb.model import (
     Annotation,
     Reason,
@@ -101,11 +101,13 @@ def not_in_pool(decisions: Decisions, service: Service, outcome: Outcome) -> Fin
     if withheld and (found := invalid_pool(decisions, withheld.pool)):
         return found
     outside = (str(ip) for ip in ips if decisions.view.index.pool_of([ip]) is None)
+    namespace = decisions.snapshot.installation.namespace
     entry = of_services.NOT_IN_POOL if verdict.explanation == verdict.text else of_services.WITHHELD
     return entry(
         service=service.key,
         addresses=" and ".join(outside),
         why=verdict.explanation,
+        edit=command("kubectl", "edit", "-n", namespace, "ipaddresspools"),
         fix=remedy(decisions, service),
         causes=[
             Cause(name, quote_some([entry.text for entry in pool.entries]), Reason.NOT_IN_POOL)

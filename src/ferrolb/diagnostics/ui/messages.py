@@ -6,7 +6,7 @@ import msgspec
 
 
 class Entry(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """A Service, address, node or pool, as one row of a list."""
+    """A Service, address, node, pool or BGPPeer, as one row of a list."""
 
     kind: str
     name: str
@@ -18,6 +18,8 @@ class Entry(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The lower-case text of this row against which search words are matched."""
     pool: str = ""
     ports: tuple[str, ...] = ()
+    address_key: bytes = b""
+    """Sorts by the first address; to parse them at each key press would take too long."""
 
 
 class Update(msgspec.Struct, frozen=True, kw_only=True):
@@ -29,17 +31,19 @@ class Update(msgspec.Struct, frozen=True, kw_only=True):
     read_at: str = ""
     is_late: bool = False
     """Whether the current refresh from the cluster takes unusually long."""
+    failure: str = ""
+    """Why the cluster cannot be read now. The page then shows the state of `read_at`."""
     headlines: tuple[str, ...] = ()
     """Short texts that name the cluster's current problems, or say that there is none."""
-    entries: tuple[Entry, ...] | None = None
-    """The Services, nodes and pools that a search can find; None if the cluster is unreadable."""
+    entries: tuple[Entry, ...] = ()
+    """What a search can find."""
 
 
 class Selection(msgspec.Struct, frozen=True):
     """Filters and order for the list of Services, named as in the URL. Empty: no filter."""
 
     match: str = ""
-    """Words that the name, an address or a node must contain."""
+    """Words as for the search."""
     state: str = ""
     pool: str = ""
     node: str = ""

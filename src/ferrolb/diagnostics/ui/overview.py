@@ -6,6 +6,7 @@ from collections import Counter
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from ferrolb.decisions.config import PEER_KIND
 from ferrolb.diagnostics.explain import (
     Health,
     ServiceCounts,
@@ -20,6 +21,7 @@ from ferrolb.diagnostics.explain import (
 )
 from ferrolb.diagnostics.report import Answer, Severity
 from ferrolb.diagnostics.rows import (
+    address_order,
     natural,
     pool_names,
     service_rows,
@@ -27,14 +29,17 @@ from ferrolb.diagnostics.rows import (
     session_rows,
 )
 from ferrolb.diagnostics.ui.messages import Entry
-from ferrolb.diagnostics.ui.search import words_of
+from ferrolb.diagnostics.ui.search import port_words, words_of
 from ferrolb.diagnostics.ui.usage_bars import pool_strips
+from ferrolb.model import BadAddress, parse_address, text_at
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
     from ferrolb.diagnostics.rows import ServiceRow, SessionRow
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.diagnostics.ui.usage_bars import UsageBar
-    from ferrolb.model import NodeName, PoolName
+    from ferrolb.model import NodeName, PoolName, RequestedAddress
 
 
 class Overview:
@@ -91,14 +96,32 @@ class Overview:
 
     @cached_property
     def entries(self) -> tuple[Entry, ...]:
-        """The rows for all Services, nodes and pools, which the page's search looks through."""
-        named = {"node": [*map(str, self.nodes)], "pool": [*map(str, pool_names(self.decisions))]}
-        others = (
-            Entry(kind, name, words=words_of(name))
-            for kind, names in named.items()
-            for name in names
+        """The rows for all nodes, pools, BGPPeers and Services, which the search looks through."""
+        snapshot = self.decisions.snapshot
+        peers = {
+            text_at(peer, "metadata", "name"): text_at(peer, "spec", "peerAddress")
+            for peer in snapshot.own(PEER_KIND)
+        }
+        return (
+            *(_named("node", name, snapshot.node_addresses.get(name, ())) for name in self.nodes),
+            *(_named("pool", name) for name in pool_names(self.decisions)),
+            *(
+                _named("peer", name, [parse_address(peers[name])])
+                for name in sorted(peers, key=natural)
+            ),
+            *self.services.values(),
         )
-        return (*others, *self.services.values())
+
+    @cached_property
+    def usage(self) -> dict[int, tuple[int, int]]:
+        """By IP version, how many addresses of all pools are assigned, and of how many."""
+        counters = self.decisions.assigner.counters.values()
+        totals = {}
+        for version in (4, 6):
+            pairs = [own[version] for own in counters if version in own]
+            if total := sum(used + max(free, 0) for used, free in pairs):
+                totals[version] = (sum(used for used, _ in pairs), total)
+        return totals
 
     @cached_property
     def nodes(self) -> list[NodeName]:
@@ -119,7 +142,7 @@ class Overview:
     def stands_in_for(self) -> dict[NodeName, list[NodeName]]:
         """By node, the nodes with an absent speaker for which it answers ARP and NDP."""
         found: dict[NodeName, list[NodeName]] = {}
-        for absent in sorted(self.stand_ins):
+        for absent in sorted(self.stand_ins, key=natural):
             for node in self.stand_ins[absent]:
                 found.setdefault(node, []).append(absent)
         return found
@@ -151,15 +174,18 @@ class Overview:
 
     def affected(self, code: str) -> list[Entry]:
         """Return the rows of the Services whose main problem or doubt has this finding code."""
+        verdicts = self._verdicts.by_service
+        doubted = {key for key, one in verdicts.items() if one.doubt and one.doubt.code == code}
+        codes = self.service_counts.codes
         return [
-            self.services[key]
-            for key, verdict in self._verdicts.by_service.items()
-            if self.service_counts.codes.get(key) == code
-            or (verdict.doubt and verdict.doubt.code == code)
+            entry
+            for key, entry in self.services.items()
+            if key in doubted or codes.get(key) == code
         ]
 
 
 def _entry_of(row: ServiceRow) -> Entry:
+    ports = (word for port in row.ports for word in port_words(port))
     return Entry(
         "service",
         str(row.key),
@@ -167,7 +193,19 @@ def _entry_of(row: ServiceRow) -> Entry:
         row.state,
         row.addresses,
         row.nodes,
-        words_of(str(row.key), row.key.name, *row.addresses, *row.nodes),
+        words_of(str(row.key), row.key.name, *row.addresses, *row.nodes, row.pool, *ports),
         pool=row.pool,
         ports=row.ports,
+        address_key=_address_key(row.addresses),
     )
+
+
+def _named(kind: str, name: str, ips: Iterable[RequestedAddress] = ()) -> Entry:
+    addresses = tuple(str(ip) for ip in ips if not isinstance(ip, BadAddress))
+    words = words_of(name, *addresses)
+    return Entry(kind, name, addresses=addresses, words=words, address_key=_address_key(addresses))
+
+
+def _address_key(addresses: Sequence[str]) -> bytes:
+    version, number = address_order(addresses[0]) if addresses else (0, 0)
+    return bytes([version]) + number.to_bytes(16)

@@ -23,10 +23,9 @@ from ferrolb.diagnostics.collect import (
     read_saved_moves,
 )
 from ferrolb.diagnostics.history import Moves
-from ferrolb.diagnostics.report import Answer, Severity, advice, escape
+from ferrolb.diagnostics.report import Answer, escape
 from ferrolb.diagnostics.ui.messages import Update
 from ferrolb.diagnostics.ui.overview import Overview
-from ferrolb.diagnostics.ui.rendering import render
 from ferrolb.diagnostics.ui.views import Views
 from ferrolb.platform.kube import SERVICES
 
@@ -59,7 +58,7 @@ class Origin:
 
 
 class Reader:
-    """Keeps the latest state of the cluster, or the failure to read it, and renders views."""
+    """Keeps the latest state of the cluster that could be read, and renders views."""
 
     def __init__(self, origin: Origin, send: Callable[[Update], None]) -> None:
         self._origin = origin
@@ -67,13 +66,12 @@ class Reader:
         self._update = Update(source="")
         self._moves = Moves()
         self._took_s = 0.0
-        self._reading: Overview | Answer | None = None
-        self._shown: Views | Answer | None = None
+        self._overview: Overview | None = None
+        self._views: Views | None = None
 
     def html(self, question: Question) -> str:
         """Render a view as HTML. One other thread may call this, after the first update."""
-        shown = self._shown
-        return shown.html(question) if isinstance(shown, Views) else render("failure", answer=shown)
+        return self._views.html(question) if self._views else ""
 
     async def run(self, ready: Callable[[], None]) -> None:
         """Read the cluster and follow it while possible; call `ready` after the first read.
@@ -107,12 +105,7 @@ class Reader:
                     async for reading in readings:
                         self._show(reading)
                 except CollectError as error:
-                    do = (advice("correct this, then start ferrolb ui again"),)
-                    self._show(
-                        Answer(
-                            severity=Severity.UNKNOWN, code=error.code, verdict=str(error), do=do
-                        )
-                    )
+                    self._report_failure(f"{error} Correct this, then start ferrolb ui again.")
                 for task in tasks:
                     task.cancel()
 
@@ -137,30 +130,32 @@ class Reader:
             await asyncio.sleep(_MOVES_S)
 
     def _report_late(self) -> None:
-        if isinstance(self._reading, Overview):
+        if self._overview is not None:
             self._update = replace(self._update, is_late=True)
             self._publish()
 
+    def _report_failure(self, failure: str) -> None:
+        """Keep the last state: during an outage of the API server, the speakers keep it too."""
+        self._update = replace(self._update, failure=escape(failure))
+        self._publish()
+
     def _show(self, reading: Overview | Answer) -> None:
-        if isinstance(reading, Overview):
-            entries = reading.entries
-            headlines = [answer.verdict for answer in reading.problems] or [reading.headline]
-        else:
-            entries = None
-            headlines = [reading.verdict]
-        self._reading = reading
+        if isinstance(reading, Answer):
+            self._report_failure(reading.verdict)
+            return
+        headlines = [answer.verdict for answer in reading.problems] or [reading.headline]
+        self._overview = reading
         self._update = replace(
             self._update,
             read_at=f"{datetime.now(UTC):%b %d %H:%M:%S} UTC",
             is_late=False,
+            failure="",
             headlines=tuple(map(escape, headlines)),
-            entries=entries,
+            entries=reading.entries,
         )
         self._publish()
 
     def _publish(self) -> None:
-        if isinstance(self._reading, Overview):
-            self._shown = Views(self._reading, self._moves, adapt=self._origin.adapt)
-        else:
-            self._shown = self._reading
-        self._send(self._update)
+        if self._overview is not None:
+            self._views = Views(self._overview, self._moves, adapt=self._origin.adapt)
+            self._send(self._update)

@@ -11,6 +11,8 @@ import jinja2
 import markupsafe
 
 from ferrolb.diagnostics.report import count_of, escape, merge_unknown
+from ferrolb.diagnostics.rows import natural
+from ferrolb.diagnostics.ui.remedies import steps_of
 from ferrolb.diagnostics.ui.usage_bars import MAX_CELLS
 from ferrolb.model import abbreviate
 
@@ -107,10 +109,14 @@ _ENVIRONMENT.globals.update(
     url=_url,
     url_with=_url_with,
     id_of=_id_of,
+    steps_of=steps_of,
     count_of=count_of,
     merge_unknown=merge_unknown,
     max_cells=MAX_CELLS,
 )
 _ENVIRONMENT.filters.update(
-    amount=_amount, uncut=_unbroken, prose=lambda value: _unbroken(_cut(value))
+    by_name=lambda names: sorted(names, key=natural),
+    amount=_amount,
+    uncut=_unbroken,
+    prose=lambda value: _unbroken(_cut(value)),
 )

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ferrolb.diagnostics.explain import State
 from ferrolb.diagnostics.report import Severity
 from ferrolb.diagnostics.rows import address_order, natural
+from ferrolb.diagnostics.ui.search import matching
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -44,9 +45,7 @@ _ORDERS: Final[dict[str, Callable[[Entry], Sequence[Any]]]] = {
 
 def select(entries: Iterable[Entry], selection: Selection) -> list[Entry]:
     """Return the Service rows that pass the user's filters, sorted; empty cells are always last."""
-    found = list(entries)
-    for word in selection.match.lower().split():
-        found = [entry for entry in found if word in entry.words]
+    found = matching(entries, selection.match)
     for name, values_of in _FILTERS.items():
         if wanted := chosen_value(selection, name):
             found = [entry for entry in found if wanted in values_of(entry)]

@@ -94,7 +94,7 @@ class Server:
             return PlainTextResponse("There is no such page.", 404)
         text = request.query_params.get("q", "")[:_MAX_CHARS].strip()
         content: str | None
-        if text and update.entries is not None:
+        if text:
             content = render(
                 "search", text=text, found=search(update.entries, text), limit=MAX_RESULTS
             )

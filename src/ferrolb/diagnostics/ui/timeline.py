@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.explain import last_move, recent_moves
 from ferrolb.diagnostics.history import Change
+from ferrolb.diagnostics.rows import natural
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -43,12 +44,12 @@ class Incident:
     @property
     def sources(self) -> list[str]:
         """The nodes that the addresses moved away from in this incident."""
-        return sorted({change.source for change in self.moves} - {""})
+        return sorted({change.source for change in self.moves} - {""}, key=natural)
 
     @property
     def targets(self) -> list[str]:
         """The nodes that took over the addresses in this incident."""
-        return sorted({change.target for change in self.moves} - {""})
+        return sorted({change.target for change in self.moves} - {""}, key=natural)
 
     @property
     def lost(self) -> int:

@@ -125,7 +125,12 @@ def _assigned_runs(decisions: Decisions) -> dict[IPAddress, Run]:
                 if not isinstance(ip, BadAddress):
                     users.setdefault(ip, []).append(str(key))
     return {
-        ip: Run(ip, ip, Use.SHARED if keys[1:] else Use.ASSIGNED, services=tuple(keys))
+        ip: Run(
+            ip,
+            ip,
+            Use.SHARED if keys[1:] else Use.ASSIGNED,
+            services=tuple(sorted(keys, key=natural)),
+        )
         for ip, keys in users.items()
     }
 

@@ -91,8 +91,10 @@ class Views:
         cells = [cell for row in self._overview.sessions.values() for cell in row.values()]
         return {
             "causes": causes,
-            # the lines about controller and speakers; those about Services and pools follow them
-            "programs": [cause for cause in overview.status.causes if cause.severity is None][:2],
+            "programs": [
+                next(cause for cause in overview.status.causes if cause.subject == subject)
+                for subject in ("controller", "speakers")
+            ],
             "sessions": Counter(cell.is_up for cell in cells),
             "fullest": [
                 text_at(pool, "name") for pool in array_at(overview.status.details, "pools")
@@ -141,7 +143,7 @@ class Views:
         return {
             "answer": answer,
             "way": way_of(answer, self._decisions.snapshot),
-            "entries": [self._overview.services[key] for key in keys],
+            "entries": [entry for key, entry in self._overview.services.items() if key in keys],
             "changes": [change for change in self._moves.changes if str(ip) in change.addresses],
         }
 
@@ -201,9 +203,7 @@ class Views:
             for name, cell in self._overview.sessions[row].items()
         }
         unread = self._read_failure_answer("Node", PEER_KIND)
-        names = [
-            text_at(peer, "metadata", "name") for peer in self._decisions.snapshot.own(PEER_KIND)
-        ]
+        names = [entry.name for entry in self._overview.entries if entry.kind == "peer"]
         answers = {} if unread else {name: explain_peer(self._examination, name) for name in names}
         return {
             "page": page,
@@ -216,6 +216,11 @@ class Views:
             },
             "unread": unread,
         }
+
+    def peer(self, question: Question) -> _Values:
+        """The page of one BGPPeer: which nodes have a session with it, and why others have none."""
+        unread = self._read_failure_answer("Node", PEER_KIND)
+        return {"answer": unread or self._adapt(explain_peer(self._examination, question.name))}
 
     def moves(self, question: Question) -> _Values:
         """The page of address moves: all incidents, newest first, or the moves of one (`name`)."""
@@ -258,6 +263,7 @@ VIEWS: Final[dict[str, Callable[[Views, Question], _Values]]] = {
     "nodes": Views.nodes,
     "node": Views.node,
     "sessions": Views.sessions,
+    "peer": Views.peer,
     "moves": Views.moves,
 }
 """The methods of the views, by the last part of the URL path, which also names the template."""

@@ -55,9 +55,10 @@ def test_only_a_single_pool_is_chosen_without_a_side_effect(run, closed):
     assert pasted(do_of(run, pool("lan", f"{IP}/31", **closed), waiting("new")))
 
 
-def test_the_page_offers_a_command_with_side_effects_only_as_a_comment(tmp_path):
+def test_the_page_offers_a_command_directly_below_its_side_effect(tmp_path):
     text = Saved(tmp_path, *OURS, FULL, PUBLIC, waiting("new")).text("service", "default/new")
-    assert "# kubectl annotate -n default service/new metallb.io/address-pool=public" in text
+    annotate = "kubectl annotate -n default service/new metallb.io/address-pool=public"
+    assert f"exposes it on the network of pool public: {annotate} Copy" in text
 
 
 @pytest.mark.parametrize(("peers", "is_pasted"), [(["a"], True), (["a", "b"], False)])

@@ -69,7 +69,7 @@ def test_views_have_the_words_of_the_commands(tmp_path, subject):
     answer = json.loads(ask(*command, "-ojson", f"--from={saved.path}").text)
     remedies = [one for one in answer["do"] if not one.startswith("ferrolb explain")]
     for line in (answer["verdict"], *remedies):
-        assert line in saved.text(*words)
+        assert line.removeprefix("# ") in saved.text(*words)
 
 
 @pytest.mark.parametrize(
@@ -161,6 +161,10 @@ def test_without_logs_events_show_the_last_move(tmp_path, times):
         ("10.0.0.8:443", ["10.0.0.8", "default/web"]),
         ("10.0.0.8/32", ["10.0.0.8", "default/web"]),
         ("10.0.0.9", ["10.0.0.9"]),
+        ("10.0.0.2", ["10.0.0.2", "n2"]),
+        ("80/TCP", ["default/cobweb", "default/web"]),
+        ("udp/80", []),
+        ("lan", ["lan", "default/web"]),
         (".*", []),
     ],
 )

@@ -8,7 +8,8 @@ const USERS_OWN = { details: "open", input: "value", option: "selected" };
 const element = (id) => document.getElementById(id);
 const form = element("search");
 const field = form.elements.q;
-const title = document.title;
+const NOT_CURRENT = "Not current: ";
+const title = document.title.replace(new RegExp(`^${NOT_CURRENT}`), "");
 const requests = new Set();
 const readHeadlines = () => JSON.parse(element("view").dataset.headlines);
 let events, silence, focused;
@@ -23,9 +24,9 @@ function announce(text) {
 }
 
 function showLost(isLost) {
+  document.title = isLost || element("late") ? NOT_CURRENT + title : title;
   if (isLost === document.body.classList.contains("lost")) return;
   document.body.classList.toggle("lost", isLost);
-  document.title = isLost ? `Not current: ${title}` : title;
   element("lost").textContent = isLost
     ? `Not current: ferrolb ui has ended or does not answer. This is the state of ${element("view").dataset.readAt}.`
     : "";
@@ -64,7 +65,7 @@ function afterUpdate() {
   announce(document.querySelector("h1").textContent);
 }
 
-// So that Back finds the search again. Not at each key press: it is slow.
+// So that Back and a reload find the search again.
 function rememberSearch() {
   const address = new URL(location);
   if (field.value) address.searchParams.set("q", field.value);
@@ -93,7 +94,9 @@ htmx.registerExtension("users-own", {
 });
 
 document.addEventListener("click", ({ target }) => target.matches("button.copy") && copyCommands(target));
-field.addEventListener("blur", rememberSearch);
+field.addEventListener("input", rememberSearch);
+// After Back, the browser may show the filters as they were left, above the earlier rows.
+window.addEventListener("pageshow", ({ persisted }) => persisted && element("filters")?.reset());
 form.addEventListener("htmx:before:request", ({ detail }) => requests.add(detail.ctx));
 form.addEventListener("htmx:finally:request", ({ detail: { ctx } }) => {
   requests.delete(ctx);

@@ -58,7 +58,7 @@ def test_only_a_single_pool_is_chosen_without_a_side_effect(run, closed):
 def test_the_page_offers_a_command_directly_below_its_side_effect(tmp_path):
     text = Saved(tmp_path, *OURS, FULL, PUBLIC, waiting("new")).text("service", "default/new")
     annotate = "kubectl annotate -n default service/new metallb.io/address-pool=public"
-    assert f"exposes it on the network of pool public: {annotate} Copy" in text
+    assert f"exposes it on the network of pool public: {annotate} --overwrite Copy" in text
 
 
 @pytest.mark.parametrize(("peers", "is_pasted"), [(["a"], True), (["a", "b"], False)])

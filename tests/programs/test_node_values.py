@@ -150,6 +150,29 @@ async def test_a_bad_edit_leaves_a_working_session_alone(mistake, text):
         assert (await cluster.after(REPORT_S)).next_hops == ["n2"]
 
 
+@pytest.mark.parametrize("mistake", [asn_from("example.com/as"), source_from("eth9")])
+@in_virtual_time
+async def test_a_rollout_after_a_bad_edit_loses_no_session(mistake):
+    async def replace(node):
+        await cluster.stop(node)
+        cluster.change({f"ConfigurationState speaker-{node}": None})
+        await cluster.after(REPORT_S)
+        cluster.start(node)
+        return await cluster.after(HOLD_S + REPORT_S)
+
+    async with running(ALL, FABRIC, for_s=HOLD_S) as cluster:
+        cluster.change(mistake)
+        await cluster.after(HOLD_S)
+        assert FIRST in await replace("n1")
+        assert SECOND in await replace("n2")
+        # once the mistake is corrected, the earlier annotations are forgotten
+        cluster.change(asn_from("asn"), source_from("lo"))
+        cluster.change(*(labelled(f"Node {node}", "asn", "65009") for node in SPEAKERS))
+        await cluster.after(HOLD_S + REPORT_S)
+        cluster.change(labelled("Node n1", "asn", None))
+        assert (await replace("n1")).next_hops == ["n2"]
+
+
 @pytest.mark.parametrize("is_working", [True, False])
 @in_virtual_time
 async def test_only_a_working_session_stays_with_my_asn(is_working):

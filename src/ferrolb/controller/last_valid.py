@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.config import FIELD_CONDITION, read_conditions
+from ferrolb.decisions.config import FIELD_CONDITION, read_conditions, read_facts
 from ferrolb.decisions.last_valid import EARLIER_CONDITION, UNSAVED_CONDITION, Keeper, Saved, pack
 from ferrolb.model import NodeName
 from ferrolb.model.rbac import LAST_VALID_NAME
@@ -93,6 +93,10 @@ class LastValidWriter:
         )
         if before != after and (any(before | after) or self._keeper.saved.held):
             self._changed.set()
+        elif self._keeper.saved.held:
+            old, new = (obj and read_facts(obj.content) for obj in (change.old, change.new))
+            if new and (not old or old.peer_values != new.peer_values):
+                self._changed.set()
 
     def _update(self) -> None:
         watches = self._watches

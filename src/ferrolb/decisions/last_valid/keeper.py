@@ -4,11 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.config import FIELD_CONDITION, read_conditions, reports_error
+from ferrolb.decisions.config import (
+    ASN_FROM_LABEL,
+    FIELD_CONDITION,
+    SOURCE_FROM,
+    read_conditions,
+    read_facts,
+    reports_error,
+)
 from ferrolb.decisions.last_valid.in_force import InForce
 from ferrolb.decisions.last_valid.reports import read_earlier_versions, read_unsaved
 from ferrolb.decisions.last_valid.store import Saved
 from ferrolb.decisions.last_valid.versions import Accepted, uid_of
+from ferrolb.model import object_at, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Container, Mapping
@@ -74,7 +82,7 @@ class Keeper:
                 if bgp.peers[ref].is_at(labels)
             )
         }
-        held |= self._peer_versions_in_use(states)
+        held |= self._annotations_in_use(states, versions) | self._peer_versions_in_use(states)
         held = {ref: version for ref, version in held.items() if version != versions[ref]}
         self.saved = Saved(versions, held, revisions)
         self.invalid = frozenset(error.object for error in (*pools.errors, *layer2.errors, *errors))
@@ -82,6 +90,25 @@ class Keeper:
     def _with_version(self, ref: ObjectRef, newest: JsonObject) -> list[JsonObject]:
         known = self._recent.get(ref) or [self.saved.versions.get(ref, newest)]
         return [newest, *(version for version in known if version != newest)][:_RECENT_VERSIONS]
+
+    def _annotations_in_use(
+        self, states: Mapping[NodeName, Json], versions: Mapping[ObjectRef, JsonObject]
+    ) -> dict[ObjectRef, JsonObject]:
+        """Return the versions that speakers keep, since the new annotations give them no values."""
+        held = self.saved.held
+        earlier = [
+            (ref, version)
+            for ref, recent in self._recent.items()
+            for version in (*([held[ref]] if ref in held else ()), *reversed(recent))
+            if any(_origins(version)) and _origins(version) != _origins(versions[ref])
+        ]
+        reports = filter(None, map(read_facts, states.values() if earlier else ()))
+        used = {
+            (own.peer, own.my_asn_label, own.source_from)
+            for facts in reports
+            for own in facts.peer_values
+        }
+        return {ref: version for ref, version in earlier if (ref.name, *_origins(version)) in used}
 
     def _peer_versions_in_use(self, states: Mapping[NodeName, Json]) -> dict[ObjectRef, JsonObject]:
         """Return for each BGPPeer the newest of our versions that a speaker reports."""
@@ -97,6 +124,12 @@ class Keeper:
             for version in (held.get(ref), *reversed(self._recent[ref]))
             if version is not None and version in used
         }
+
+
+def _origins(version: Json) -> tuple[str, str]:
+    """Return where a BGPPeer's version takes each node's AS number and source address from."""
+    annotations = object_at(version, "metadata", "annotations")
+    return text_at(annotations, ASN_FROM_LABEL), text_at(annotations, SOURCE_FROM)
 
 
 def _accepts(state: Json, ref: ObjectRef) -> bool:

@@ -148,9 +148,7 @@ def _new_faults(before: Decisions, after: Decisions) -> Iterator[Cause]:
                 groups.setdefault(key, []).append((node, fault))
     for (name, what, is_kept), members in groups.items():
         effect = (
-            "keeps its session only until the speaker's Pod is replaced"
-            if is_kept
-            else "has no session"
+            "keeps its earlier values, which a new speaker may not" if is_kept else "has no session"
         )
         nodes = name_some([node for node, _ in members])
         text = f"on {nodes} the node {what}, so it {effect}; {members[0][1].fix}"

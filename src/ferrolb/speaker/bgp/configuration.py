@@ -88,7 +88,7 @@ class BgpConfiguration:
             secrets=self._secrets(),
             names_secrets=self._options.names_secrets,
         )
-        config = self._own_values.complete(config, pools.pools)
+        config = self._own_values.complete(config, pools.pools, before)
         self.accepted = config.accepted
         self._peers = config.peers
         self.node_labels = config.node_labels

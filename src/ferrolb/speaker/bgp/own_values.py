@@ -19,7 +19,7 @@ from ferrolb.speaker.bgp.addresses import source_candidates
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ferrolb.decisions.config import BgpConfig, PeerValueFacts
+    from ferrolb.decisions.config import AcceptedBgp, BgpConfig, PeerValueFacts
     from ferrolb.model import BgpPeer, PeerFault, PoolSet
     from ferrolb.platform.net import InterfaceMonitor
     from ferrolb.speaker.options import SpeakerOptions
@@ -47,13 +47,16 @@ class OwnValues:
         self.faults: tuple[PeerFault, ...] = ()
         self.facts: tuple[PeerValueFacts, ...] = ()
 
-    def complete(self, config: BgpConfig, pools: PoolSet) -> BgpConfig:
-        """Return the configuration with this node's values."""
+    def complete(self, config: BgpConfig, pools: PoolSet, saved: AcceptedBgp) -> BgpConfig:
+        """Return the configuration with this node's values.
+
+        `saved` has the versions from before this configuration; at the start, the controller's.
+        """
         node = self._node()
         config = with_node_values(
             config,
             node,
-            previous=partial(self._previous, config),
+            previous=partial(self._previous, config, saved),
             pools=pools,
             is_frr=self._options.is_frr_k8s,
         )
@@ -74,10 +77,19 @@ class OwnValues:
         is_relabelled = bool(self.faults) and old.labels != new.labels
         return is_relabelled or (old.addresses, old.listed) != (new.addresses, new.listed)
 
-    def _previous(self, config: BgpConfig) -> dict[str, BgpPeer]:
-        if self._peers is None:  # the previous speaker's report
+    def _previous(self, config: BgpConfig, saved: AcceptedBgp) -> dict[str, BgpPeer]:
+        if self._peers is None:
+            # The previous speaker's report goes with its Pod. A saved version names no node, so it
+            # must not give one the AS number in its spec where a label is asked for now.
+            current = config.accepted.peers
+            versions = {
+                peer.name: peer
+                for ref, peer in saved.peers.items()
+                if peer.my_asn_label or (ref in current and not current[ref].my_asn_label)
+            }
             reports = filter(None, map(read_facts, contents(self._watches.own_state)))
-            return reported_peers(config, (one for facts in reports for one in facts.peer_values))
+            values = (one for facts in reports for one in facts.peer_values)
+            return versions | reported_peers(config, values)
         kept = {fault.peer.name for fault in self.faults}
         return {
             peer.name: peer

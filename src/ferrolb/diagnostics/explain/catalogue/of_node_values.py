@@ -24,7 +24,7 @@ MISSING = Entry(
     always_advises=True,
 )
 KEPT = MISSING.variant(
-    "the node {what}; BGPPeer {peer:q} keeps {kept} until the speaker's Pod is replaced",
+    "the node {what}; BGPPeer {peer:q} keeps {kept}, which a new speaker may not",
     *MISSING.do,
     severity=Severity.WARNING,
 )

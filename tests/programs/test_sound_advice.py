@@ -115,11 +115,7 @@ async def test_status_names_every_service_in_trouble_before_healthy_lines():
         text = short_text_of(answer)
         assert all(f"default/{name}" in text for name in (*names, "www", "late"))
         assert all(finding["text"][1:100] in text for finding in answer.details["findings"])
-        kinds = [
-            cause.is_always_shown
-            for cause in answer.causes
-            if cause.code or cause.subject == "speakers"
-        ]
+        kinds = [cause.is_always_shown for cause in answer.causes if cause.subject != "failover"]
         assert kinds == sorted(kinds, reverse=True)
 
 

@@ -19,6 +19,8 @@ class Moves:
     node and its Pod run. A node whose Pods all terminate still serves, and a speaker may keep its
     traffic or give it up. So the changes are counted with and without such nodes, and the higher
     count applies.
+
+    A move has not broken a connection that outlasts it, and ends only when its node falls silent.
     """
 
     def __init__(self, world, workload):
@@ -30,6 +32,8 @@ class Moves:
         self._moved_at = clock.now()
         self._diverted_at = {}
         """For each connection whose packets go to another node, since which move they do."""
+        self._kept = self._answered_elsewhere()
+        """Those of them that still worked on that way when their node last answered."""
         self._harmful = set()
         """The moves that have broken a connection, by their times."""
 
@@ -43,14 +47,24 @@ class Moves:
             self._moved_at = clock.now()
         diverted = self._world.connections.diverted(self._workload)
         self._diverted_at = {one: self._diverted_at.get(one, self._moved_at) for one in diverted}
+        self._kept = self._answered_elsewhere().union(filter(self._is_silent, self._kept))
 
     def justify(self, broken):
         """Count the move that has broken a healthy connection; return whether it had a cause."""
         changes = max(self._changes)
         if broken.is_idle:  # it notices only the sum of the day's moves
             return changes > 0
+        if broken in self._kept and self._is_silent(broken):
+            return changes > 0
         self._harmful.add(self._diverted_at.get(broken, self._moved_at))
         return len(self._harmful) <= changes
+
+    def _answered_elsewhere(self):
+        connections = self._world.connections
+        return set(filter(connections.is_answered, connections.diverted(self._workload)))
+
+    def _is_silent(self, connection):
+        return self._world.machines[connection.node].is_silent
 
     def _fit_nodes(self):
         """Return those that serve, have a speaker, and are not in maintenance unless all are.

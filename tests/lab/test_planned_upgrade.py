@@ -3,6 +3,7 @@
 import time
 from contextlib import contextmanager
 from ipaddress import ip_address
+from itertools import chain
 
 import pytest
 from tests.lab.handovers import OURS, is_ready
@@ -20,6 +21,10 @@ NODES = ("n1", "n2", "n3")
 CANDIDATES = (ip_address(f"192.168.100.{host}") for host in range(1, 99))
 LOCAL, CLUSTER, *_ = (ip for ip in CANDIDATES if elect(ip, NODES, scores={}) == NODES)
 """The hash ranks the nodes for both as n1, n2, n3."""
+
+PAUSE_S = 2.0
+METALLB_S = 5.5
+"""MetalLB's shortest outage after a death, in docs/benchmarks.md."""
 
 
 def serve(cluster):
@@ -73,20 +78,47 @@ class Upgrades:
         for ip in (LOCAL, CLUSTER):
             self.cluster.wait_owner(str(ip), among={"n1"})
 
+    def pause_n1(self):
+        """Return for how long an address was unanswered."""
+        began = time.monotonic()
+        self.judge.fault("black-hole", "n1")
+        time.sleep(PAUSE_S)
+        self.judge.heal("black-hole", "n1")
+        self.cluster.wait_members()
+        self.cluster.wait_back("n1", str(LOCAL), str(CLUSTER))
+        spans = chain.from_iterable(self.judge.witness.timeline(began).values())
+        return max(span.last - span.first for span in spans if not span.nodes)
+
+    def reboot_n1(self):
+        """Return when n2 had both addresses. Earlier answers, of stand-ins, lead to a dead node."""
+        died_at = min(self.judge.fault(kind, "n1").at for kind in ("port-down", "kill"))
+        self.cluster.wait_back("n2", str(LOCAL), str(CLUSTER))
+        moved_at = max(
+            next(span.first for span in spans if span.nodes == ("n2",))
+            for spans in self.judge.witness.timeline(died_at).values()
+        )
+        self.judge.heal("port-down", "n1")
+        self.judge.revive("kill", "n1")
+        self.cluster.wait_back("n1", str(LOCAL), str(CLUSTER))
+        return moved_at - died_at
+
 
 @contextmanager
-def upgrades(folder):
+def upgrades(folder, *, is_planned=True, **options):
     chosen = folder / "command"
     chosen.write_text(" ".join((*with_its_source(folder), OURS)))
     command = ("sh", "-c", f'exec $(cat {chosen}) "$@"', "speaker")
-    with Lab.up(lab_options(name="planned", root=folder, speaker_command=command)) as lab:
+    with Lab.up(
+        lab_options(name="planned", root=folder, speaker_command=command, **options)
+    ) as lab:
         upgrading = Upgrades(lab, folder)
         assert_has_run(folder)
         began = time.monotonic()
         yield upgrading
-        assert_never_answered_twice(upgrading.judge, began)
         assert_kept(upgrading.judge)
-        assert not any(upgrading.judge.lost_questions(ip, began) for ip in (LOCAL, CLUSTER))
+        if is_planned:
+            assert_never_answered_twice(upgrading.judge, began)
+            assert not any(upgrading.judge.lost_questions(ip, began) for ip in (LOCAL, CLUSTER))
 
 
 def test_one_node_answers_through_an_upgrade_the_new_flag_and_a_rollback(tmp_path):
@@ -104,3 +136,20 @@ def test_a_maintenance_moves_the_addresses_in_each_mix_of_an_upgrade_and_a_rollb
             for node in NODES:
                 lab.roll_out(speaker, node, owners={LOCAL: "n1", CLUSTER: "n1"})
                 lab.put_n1_into_maintenance_for_a_moment()
+
+
+def test_a_pause_and_a_death_cost_no_more_than_with_metallb_in_each_mix(tmp_path):
+    """An owner of the previous release has the short failover time, so a pause moves its addresses.
+
+    It then answers too until the record arrives, which only the lab's invariants limit.
+    """
+    with upgrades(tmp_path, is_planned=False, has_fast_failover=False) as lab:
+        for speaker in (OURS, lab.older):
+            for node in NODES:
+                lab.roll_out(speaker, node, owners={LOCAL: "n1", CLUSTER: "n1"})
+                began = time.monotonic()
+                assert lab.pause_n1() < PAUSE_S + 0.5, (speaker, node)
+                if speaker == lab.older:
+                    began = time.monotonic()
+                assert lab.reboot_n1() < METALLB_S, (speaker, node)
+                assert_never_answered_twice(lab.judge, began)

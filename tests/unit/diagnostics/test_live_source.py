@@ -122,6 +122,7 @@ async def following():
     ("plural", "name", "patch", "matters"),
     [
         ("nodes", "n1", beat("True", "2"), False),
+        ("nodes", "n1", {"apiVersion": "v1", "kind": "Node"}, False),
         ("nodes", "n1", {"status": {"images": [{"names": ["new"]}]}}, False),
         ("nodes", "n1", {"metadata": {"annotations": {"example.com/lease": "2"}}}, False),
         ("nodes", "n1", beat("Unknown", "1"), True),

@@ -85,14 +85,6 @@ class Announcers:
             node: _session_ids(peers) for node, peers in self._peers.items() if has_gossip
         }
         self._election = replace(state.election, view=self._view, links=RouterLinks(self._sessions))
-        advertisements = {
-            advertisement
-            for node in self._running
-            for of_pool in (state.bgp(node).defaults, *state.bgp(node).by_pool.values())
-            for advertisement in of_pool
-        }
-        self._selecting = {each for each in advertisements if each.service_selectors}
-        self._goes_by_range = any(each.exceptions or each.extent.limited for each in advertisements)
         self._has_bgp = any(self._peers.values())
         self._routings: dict[Hashable, Routing] = {}
 
@@ -135,9 +127,7 @@ class Announcers:
             return Routing()
         election = self._election.bgp(service, self._state.any_bgp)
         key = (
-            self._view.pool_of(service, ips),
-            frozenset(ips if self._goes_by_range else (ip.version for ip in ips)),
-            tuple(advertisement.selects(service.labels) for advertisement in self._selecting),
+            self._state.route_kinds.of(service, ips, pool=self._view.pool_of(service, ips)),
             election.endpoints if election.service.is_local else election.endpoints.has_usable,
             election.announcers,
         )

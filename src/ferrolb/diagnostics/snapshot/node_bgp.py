@@ -1,7 +1,8 @@
-"""The BGP configuration of each node, without reading every BGPPeer again for every node.
+"""The BGP configuration of each node, without reading every object again for every node.
 
-A cluster may have BGPPeers for each node. Those of other nodes cannot conflict with a node's own,
-so they are resolved once for all nodes, and only the node's own are resolved as its speaker does.
+A cluster may have BGPPeers and BGPAdvertisements for each node. Those of other nodes cannot
+conflict with a node's own, so they are resolved once for all nodes, and only the node's own are
+resolved as its speaker does.
 """
 
 from __future__ import annotations
@@ -12,10 +13,13 @@ from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config import (
+    BGP_ADVERTISEMENT_KIND,
+    PEER_KIND,
     PEER_VALUES,
     AddressFacts,
     LabelIndex,
     PeeringNode,
+    read_bgp_advertisement,
     read_peer,
     reported_peers,
     with_node_values,
@@ -23,7 +27,7 @@ from ferrolb.decisions.config import (
 from ferrolb.model import text_at
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Container, Mapping, Sequence
 
     from ferrolb.decisions.config import (
         AcceptedBgp,
@@ -33,7 +37,10 @@ if TYPE_CHECKING:
         PoolConfig,
     )
     from ferrolb.diagnostics.snapshot.cluster import Snapshot
-    from ferrolb.model import BgpPeer, Json, NodeName
+    from ferrolb.model import BgpAdvertisement, BgpPeer, Json, NodeName, PoolName
+
+type _Key = tuple[str, str]
+"""An object's kind and name."""
 
 
 class NodeBgp:
@@ -86,32 +93,42 @@ class NodeBgp:
         return frozenset(filter(None, own))
 
     def whole(self, node: NodeName) -> BgpConfig:
-        """Return a node's configuration from all BGPPeers, which takes longer."""
+        """Return a node's configuration from all objects, which takes longer."""
         earlier = self._earlier_with(node)
         accepted = earlier.whole(node).accepted if earlier else self._reported_by(node)
         return self._load(self._objects, accepted, self.nodes[node].labels)
 
-    def peer_names(self, node: NodeName) -> set[str]:
-        """Return the names of the BGPPeers that matter on a node."""
+    def keys_of(self, node: NodeName) -> set[_Key]:
+        """Return the BGPPeers and BGPAdvertisements that matter on a node."""
         twins = self._shared.twins  # an advertisement may name a twin of any node
-        return {*self._selecting.get(node, ()), *twins, *twins.values()}
+        named = ((PEER_KIND, name) for name in (*twins, *twins.values()))
+        return {*self._selecting.get(node, ()), *named}
 
     def _resolve(self, node: NodeName) -> BgpConfig:
-        names = self.peer_names(node)
+        keys = self.keys_of(node)
         if not (earlier := self._earlier_with(node)):
             accepted = self._reported_by(node)
-        elif (names - earlier.peer_names(node)).isdisjoint(earlier.written):
+        elif earlier.written.keys().isdisjoint(keys - earlier.keys_of(node)):
             accepted = earlier.of(node).accepted
-        else:  # a BGPPeer of other nodes comes here, with its history
+        else:  # an object of other nodes comes here, with its history
             accepted = earlier.whole(node).accepted
-        names.update(ref.name for ref in accepted.peers)
-        own = [self.written[name] for name in names if name in self.written]
-        labels = self.nodes[node].labels
-        config = self._load(replace(self._objects, peers=own), accepted, labels)
+        keys.update((ref.kind, ref.name) for ref in (*accepted.peers, *accepted.advertisements))
+        peers, advertisements = (
+            {key[1]: self.written[key] for key in keys if key[0] == kind and key in self.written}
+            for kind in (PEER_KIND, BGP_ADVERTISEMENT_KIND)
+        )
+        own = replace(
+            self._objects, peers=[*peers.values()], bgp_advertisements=[*advertisements.values()]
+        )
+        config = self._load(own, accepted, self.nodes[node].labels)
         if any(version.extent.limited for version in config.accepted.advertisements.values()):
             return self.whole(node)  # what is held back depends on the routers of all nodes
-        others = (*config.other_peers, *(peer for peer in self._sessions if peer.name not in names))
-        return replace(config, other_peers=tuple(sorted(others, key=attrgetter("name"))))
+        by_pool = dict(config.other_by_pool)
+        for pool, every in self._advertisements.items():
+            if others := _with_others(by_pool.get(pool, ()), every, own=advertisements):
+                by_pool[pool] = others
+        other_peers = _with_others(config.other_peers, self._sessions, own=peers)
+        return replace(config, other_peers=other_peers, other_by_pool=by_pool)
 
     def _with_values(self, node: NodeName, config: BgpConfig) -> BgpConfig:
         if not self.has_node_values:
@@ -173,7 +190,7 @@ class NodeBgp:
 
     @cached_property
     def _shared(self) -> BgpConfig:
-        """The configuration of a node without labels, on which nodes' BGPPeers do not meet."""
+        """The configuration of a node without labels, on which nodes' objects do not meet."""
         return self._load(self._objects, self._accepted, {})
 
     @cached_property
@@ -181,17 +198,45 @@ class NodeBgp:
         return [*self._shared.peers, *self._shared.other_peers]
 
     @cached_property
-    def written(self) -> dict[str, Json]:
-        """The BGPPeers as they are written, by name."""
-        return {text_at(obj, "metadata", "name"): obj for obj in self._objects.peers}
+    def _advertisements(self) -> dict[PoolName, list[BgpAdvertisement]]:
+        """The valid BGPAdvertisements of each pool, whichever nodes they select."""
+        found: dict[PoolName, list[BgpAdvertisement]] = {}
+        for by_pool in (self._shared.by_pool, self._shared.other_by_pool):
+            for pool, of_pool in by_pool.items():
+                found.setdefault(pool, []).extend(each for each in of_pool if each.node_selectors)
+        return found
 
     @cached_property
-    def _selecting(self) -> dict[NodeName, set[str]]:
-        """The names of the BGPPeers that select each node, as written or as they were valid."""
+    def written(self) -> dict[_Key, Json]:
+        """The BGPPeers and BGPAdvertisements as they are written."""
+        kinds = {
+            PEER_KIND: self._objects.peers,
+            BGP_ADVERTISEMENT_KIND: self._objects.bgp_advertisements,
+        }
+        return {
+            (kind, text_at(obj, "metadata", "name")): obj for kind in kinds for obj in kinds[kind]
+        }
+
+    @cached_property
+    def _selecting(self) -> dict[NodeName, set[_Key]]:
+        """The objects that select each node, as they are written or as they were valid."""
         index = LabelIndex("Node", {name: node.labels for name, node in self.nodes.items()})
-        written = (read_peer(obj)[0] for obj in self._objects.peers)
-        found: dict[NodeName, set[str]] = {}
-        for peer in (*written, *self._accepted.peers.values()):
-            for node in index.select(peer.node_selectors):
-                found.setdefault(node, set()).add(peer.name)
+        versions: list[tuple[_Key, BgpPeer | BgpAdvertisement]] = [
+            (key, (read_peer(obj) if key[0] == PEER_KIND else read_bgp_advertisement(obj, {}))[0])
+            for key, obj in self.written.items()
+        ]
+        for accepted in (self._accepted.peers, self._accepted.advertisements):
+            versions += (((ref.kind, ref.name), version) for ref, version in accepted.items())
+        found: dict[NodeName, set[_Key]] = {}
+        for key, version in versions:
+            for node in index.select(version.node_selectors):
+                found.setdefault(node, set()).add(key)
         return found
+
+
+def _with_others[T: BgpPeer | BgpAdvertisement](
+    resolved: Sequence[T], every: Sequence[T], *, own: Container[str]
+) -> tuple[T, ...]:
+    """Add to what was `resolved` for a node the objects that are not its `own`, sorted by name."""
+    others = (each for each in every if each.name not in own)
+    return tuple(sorted((*resolved, *others), key=attrgetter("name")))

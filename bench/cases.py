@@ -11,6 +11,7 @@ from bench import (
     bgp,
     busy,
     clients,
+    commands,
     connections,
     controller,
     faults,
@@ -74,6 +75,7 @@ CASES: Final = {
     "large": Case(large.measure_changes, by_turns=False),
     "clients": Case(clients.measure, is_repeated=True),
     "pods": Case(pods.measure, by_turns=False),
+    "commands": Case(commands.measure, by_turns=False),
 }
 
 

@@ -6,6 +6,7 @@ Pod and `externalTrafficPolicy: Local`, so one node announces it.
 
 from collections.abc import Iterator
 from datetime import UTC, datetime
+from enum import Enum, auto
 from ipaddress import IPv4Address, IPv4Network
 from typing import Final
 
@@ -13,9 +14,15 @@ import ferrolb
 from bench.large_objects import worker_name, worker_object
 from bench.objects import POOL_NAMESPACE, cluster_ip, service_name
 from ferrolb.decisions.config import (
+    ASN_FROM_LABEL,
+    PEER_VALUES,
+    SEVERAL_ADDRESSES,
+    SOURCE_FROM,
+    AddressFacts,
     GossipFacts,
     InterfaceFacts,
     NodeFacts,
+    PeerValueFacts,
     SessionFacts,
     facts_condition,
 )
@@ -31,8 +38,19 @@ _POOLS: Final = {"lan": IPv4Network("10.51.0.0/16"), "routed": IPv4Network("198.
 _ROUTERS: Final = {"a": "10.48.0.1", "b": "10.48.0.2"}
 _ASN: Final = 64512
 _MARK: Final = "ferrolb/1 #8 /300 +judge +lanes +place +pods +report +serve"
+_ASN_LABEL: Final = "example.com/asn"
+_SOURCES: Final = "10.50.0.0/16"
 _SINCE: Final = datetime(2026, 1, 1, tzinfo=UTC)
 _STAMP: Final = f"{_SINCE:%Y-%m-%dT%H:%M:%SZ}"
+
+
+class Peering(Enum):
+    """How the nodes get their two BGP sessions."""
+
+    SHARED = auto()
+    ANNOTATED = auto()
+    """The shared BGPPeers take the AS number and the source address from each node."""
+    PER_NODE = auto()
 
 
 def team_of(number: int) -> str:
@@ -45,18 +63,20 @@ def namespaces() -> Iterator[Item]:
     return (_item(kube.NAMESPACES, team_of(number)) for number in range(TEAMS))
 
 
-def installation(nodes: int) -> Iterator[Item]:
+def _installation(nodes: int) -> Iterator[Item]:
     """Yield the Nodes, the programs' Pods, the controller's report, and the advertisements."""
     yield _program_pod("controller", "controller", 0)
     yield _state("controller", "poolReconcilerValid", {"metallb.io/component-type": "controller"})
     yield _own(kube.L2_ADVERTISEMENTS, "lan", spec={"ipAddressPools": ["lan"]})
     yield _own(kube.BGP_ADVERTISEMENTS, "routed", spec={"ipAddressPools": ["routed"]})
     for number in range(nodes):
-        yield kube.NODES, _head(kube.NODES) | worker_object(number)
+        node = worker_object(number)
+        object_at(node, "metadata", "labels")[_ASN_LABEL] = str(_ASN + 1 + number)
+        yield kube.NODES, _head(kube.NODES) | node
         yield _program_pod("speaker", f"speaker-{number}", number)
 
 
-def pools(services: int) -> Iterator[Item]:
+def _pools(services: int) -> Iterator[Item]:
     """Yield the pools, which have counted so many Services."""
     for name, network in _POOLS.items():
         status: JsonObject = {
@@ -69,24 +89,49 @@ def pools(services: int) -> Iterator[Item]:
         yield _own(kube.IP_ADDRESS_POOLS, name, spec=spec, status=status)
 
 
-def peers(node: int | None) -> Iterator[Item]:
-    """Yield the two BGPPeers of one node, or those that all nodes share."""
-    for name, address in _routers_of(node).items():
-        spec: JsonObject = {"myASN": _ASN, "peerASN": 64600, "peerAddress": address}
-        if node is not None:
-            spec["sourceAddress"] = _node_ip(node)
-            spec["nodeSelectors"] = [{"matchLabels": {"kubernetes.io/hostname": worker_name(node)}}]
-        yield _own(kube.BGP_PEERS, name, spec=spec)
+def peers(nodes: int, peering: Peering) -> Iterator[Item]:
+    """Yield the BGPPeers."""
+    annotations: JsonObject = {}
+    if peering is Peering.ANNOTATED:
+        annotations = {ASN_FROM_LABEL: _ASN_LABEL, SOURCE_FROM: _SOURCES}
+    for node in range(nodes if peering is Peering.PER_NODE else 1):
+        for name, address in _routers_of(node, peering).items():
+            spec: JsonObject = {"myASN": _ASN, "peerASN": 64500, "peerAddress": address}
+            if peering is Peering.PER_NODE:
+                labels: JsonObject = {"kubernetes.io/hostname": worker_name(node)}
+                spec |= {
+                    "sourceAddress": _node_ip(node),
+                    "nodeSelectors": [{"matchLabels": labels}],
+                }
+            meta: JsonObject = {"namespace": POOL_NAMESPACE, "annotations": annotations}
+            yield _item(kube.BGP_PEERS, name, meta, spec=spec)
 
 
-def report(node: int, *, has_own_peers: bool) -> Item:
-    """Return a speaker's ConfigurationState."""
+def routing(nodes: int, services: int, peering: Peering) -> Iterator[Item]:
+    """Yield all that depends on the peering: BGPPeers, speakers' reports, ServiceBGPStatuses."""
+    yield from peers(nodes, peering)
+    yield from (_report(node, peering) for node in range(nodes))
+    for number in range(1, services, 2):
+        names: list[Json] = [*_routers_of(number % nodes, peering)]
+        yield _announcement(kube.SERVICE_BGP_STATUSES, number, number % nodes, peers=names)
+
+
+def _report(node: int, peering: Peering) -> Item:
     name = worker_name(node)
+    asn = _ASN + 1 + node if peering is Peering.ANNOTATED else _ASN
     sessions = (
-        SessionFacts(
-            peer=peer, address=address, my_asn=_ASN, is_up=True, since=_SINCE, source=_node_ip(node)
+        SessionFacts(peer=peer, address=address, my_asn=asn, is_up=True, since=_SINCE)
+        for peer, address in _routers_of(node, peering).items()
+    )
+    values = (
+        PeerValueFacts(
+            peer=peer,
+            my_asn=asn,
+            my_asn_label=_ASN_LABEL,
+            source=_node_ip(node),
+            source_from=_SOURCES,
         )
-        for peer, address in _routers_of(node if has_own_peers else None).items()
+        for peer in _routers_of(node, peering)
     )
     mac = f"02:fe:00:00:{node >> 8:02x}:{node & 255:02x}"
     facts = NodeFacts(
@@ -95,9 +140,12 @@ def report(node: int, *, has_own_peers: bool) -> Item:
         version=ferrolb.__version__,
         started=_SINCE,
         written=_SINCE,
+        features=(SEVERAL_ADDRESSES, PEER_VALUES),
         gossip=GossipFacts(port=7946, mark=_MARK, forwarding_check="move"),
         interfaces=(InterfaceFacts(name="eth0", mac=mac, subnets=("10.48.0.0/14",)),),
         addresses=(_node_ip(node),),
+        interface_addresses=(AddressFacts(address=_node_ip(node), interface="eth0"),),
+        peer_values=tuple(values if peering is Peering.ANNOTATED else ()),
         sessions=tuple(sessions),
     )
     found = facts_condition(facts)
@@ -106,7 +154,7 @@ def report(node: int, *, has_own_peers: bool) -> Item:
     return _state(f"speaker-{name}", "configReconcilerValid", labels, condition)
 
 
-def served(number: int, *, nodes: int) -> Iterator[Item]:
+def _served(number: int, *, nodes: int) -> Iterator[Item]:
     """Yield a Service with an address, its Pod and its EndpointSlice."""
     name, team, node = service_name(number), team_of(number), number % nodes
     pool = _pool_of(number)
@@ -132,19 +180,15 @@ def served(number: int, *, nodes: int) -> Iterator[Item]:
     )
 
 
-def announcement(number: int, *, nodes: int, has_own_peers: bool = False) -> Item:
-    """Return the ServiceL2Status or ServiceBGPStatus of a served Service."""
-    name, team, node = service_name(number), team_of(number), number % nodes
+def _announcement(resource: kube.Resource, number: int, node: int, **more: Json) -> Item:
+    name, team = service_name(number), team_of(number)
     labels: JsonObject = {
         kube.NODE_LABEL: worker_name(node),
         "metallb.io/service-name": name,
         "metallb.io/service-namespace": team,
     }
     status: JsonObject = {"node": worker_name(node), "serviceName": name, "serviceNamespace": team}
-    if _pool_of(number) == "lan":
-        return _own(kube.SERVICE_L2_STATUSES, name, labels, spec={}, status=status)
-    status["peers"] = [*_routers_of(node if has_own_peers else None)]
-    return _own(kube.SERVICE_BGP_STATUSES, name, labels, spec={}, status=status)
+    return _own(resource, name, labels, spec={}, status=status | more)
 
 
 def pending(number: int) -> Item:
@@ -153,13 +197,14 @@ def pending(number: int) -> Item:
     return _service(number, {"metallb.io/loadBalancerIPs": str(wanted)})
 
 
-def whole(nodes: int, services: int) -> Iterator[Item]:
-    """Yield all objects of a cluster whose nodes share two BGPPeers."""
-    yield from (*namespaces(), *installation(nodes), *pools(services), *peers(None))
-    yield from (report(node, has_own_peers=False) for node in range(nodes))
+def whole(nodes: int, services: int, peering: Peering = Peering.SHARED) -> Iterator[Item]:
+    """Yield all objects of a cluster."""
+    yield from (*namespaces(), *_installation(nodes), *_pools(services))
+    yield from routing(nodes, services, peering)
     for number in range(services):
-        yield from served(number, nodes=nodes)
-        yield announcement(number, nodes=nodes)
+        yield from _served(number, nodes=nodes)
+        if _pool_of(number) == "lan":
+            yield _announcement(kube.SERVICE_L2_STATUSES, number, number % nodes)
 
 
 def _pool_of(number: int) -> str:
@@ -170,9 +215,9 @@ def _node_ip(node: int) -> str:
     return f"10.50.{node >> 8}.{node & 255}"
 
 
-def _routers_of(node: int | None) -> dict[str, str]:
+def _routers_of(node: int, peering: Peering) -> dict[str, str]:
     return {
-        f"router-{side}" if node is None else f"{worker_name(node)}-{side}": address
+        f"{worker_name(node) if peering is Peering.PER_NODE else 'router'}-{side}": address
         for side, address in _ROUTERS.items()
     }
 

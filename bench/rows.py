@@ -63,6 +63,44 @@ def _many_rows(family: str, name: str) -> Iterator[Row]:
     yield Row(f"{family}_needless", f"{name}: addresses that left a living node", is_minor=True)
 
 
+def _command_rows() -> Iterator[Row]:
+    commands = {"get": "get services", "status": "status", "explain": "explain"}
+    shapes = {
+        "healthy": "healthy",
+        "pending": "some pending",
+        "annotated": "annotated BGPPeers",
+        "peers": "BGPPeers for each node",
+    }
+    for shape, text in shapes.items():
+        for name, words in commands.items():
+            figure, label, is_minor = f"{shape}_{name}", f"{text}: `{words}`", shape != "healthy"
+            yield Row(f"{figure}_s", label, "s", is_minor=is_minor)
+            yield Row(
+                f"{figure}_ratio",
+                f"{label}, as a ratio to `kubectl get -o json`",
+                is_minor=is_minor and name != "status",
+            )
+            yield Row(
+                f"{figure}_table_ratio",
+                f"{label}, as a ratio to kubectl's tables",
+                is_minor=is_minor,
+            )
+    for name in ("status", "plan"):
+        label = f"annotated BGPPeers: `{name}`, as a ratio to plain ones"
+        yield Row(f"annotations_{name}_ratio", label, is_minor=True)
+    yield Row("help_ratio", "a command's help, as a ratio to kubectl's")
+    yield Row("command_tab_ratio", "completing a command, as a ratio to kubectl")
+    yield Row("flag_tab_ratio", "completing a flag, as a ratio to kubectl")
+    others = {"plan": "plan --drain", "migrate": "migrate check"}
+    for name in (*commands, "plan", "preflight", "reservations", "migrate", "gather"):
+        words = (commands | others).get(name, name)
+        yield Row(
+            f"{name}_growth",
+            f"ten times as many Services: `{words}`, as a ratio",
+            is_minor=name != "status",
+        )
+
+
 SECTIONS: Final = {
     "failover": Section(
         "Failover, `--failover-time=0.3s`",
@@ -386,6 +424,11 @@ SECTIONS: Final = {
             Row("uncached_mib", "the same without cached files", "MiB"),
             Row("image_mb", "image, compressed", "MB"),
         ],
+    ),
+    "commands": Section(
+        "Commands, {command_nodes} nodes and {command_services:,} Services",
+        "commands",
+        [*_command_rows()],
     ),
 }
 

@@ -31,6 +31,8 @@ class Sizes:
     large_nodes: int = 2_000
     outage_nodes: int = 500
     rest_services: int = 10
+    command_nodes: int = 150
+    command_services: int = 1_500
     tracked: int = 100_000
     """Connections in a node's conntrack."""
     samples: int = 100
@@ -52,6 +54,8 @@ TINY: Final = Sizes(
     standby_services=20,
     large_nodes=40,
     outage_nodes=40,
+    command_nodes=4,
+    command_services=30,
     tracked=100,
     samples=3,
     faults=1,

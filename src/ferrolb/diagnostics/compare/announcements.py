@@ -112,7 +112,7 @@ class AnnouncementComparer:
         if not self._configurations:
             self._written_at = dict.fromkeys(snapshot.nodes, now)
         self._written_at = {node: self._written_at.get(node, 0) for node in snapshot.nodes}
-        self._state = state = Decisions(snapshot)
+        self._state = state = Decisions(snapshot, like_speakers=True)
         pods = {
             node: pod
             for node, pod in snapshot.installation.speakers.items()

@@ -56,11 +56,12 @@ class NodeBgp:
         accepted: AcceptedBgp,
         reported: Mapping[NodeName, AcceptedBgp],
         earlier: NodeBgp | None,
+        reads_all: bool = False,
     ) -> None:
         """Take the sources of a node's last valid versions.
 
         They are the `earlier` state of the cluster, or else what the node has `reported`, or else
-        what the cluster has `accepted`.
+        what the cluster has `accepted`. With `reads_all`, each node is resolved from all objects.
         """
         self.nodes = snapshot.nodes
         self._listed = snapshot.node_addresses
@@ -71,12 +72,14 @@ class NodeBgp:
         self._accepted = accepted
         self._reported = reported
         self._earlier = earlier
+        self._reads_all = reads_all
         self._configs: dict[NodeName, BgpConfig] = {}
 
     def of(self, node: NodeName) -> BgpConfig:
         """Return a node's configuration; its advertisements know only this node's routers."""
         if node not in self._configs:
-            self._configs[node] = self._with_values(node, self._resolve(node))
+            config = self.whole(node) if self._reads_all else self._resolve(node)
+            self._configs[node] = self._with_values(node, config)
         return self._configs[node]
 
     @cached_property

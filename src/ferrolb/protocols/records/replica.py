@@ -357,14 +357,14 @@ class Replica:
     def _on_record(self, sender: NodeName, record: Record, now: float) -> Iterable[Record]:
         """Merge a received ownership record; return it if it supersedes the known one.
 
-        If a node may still wrongly believe that it owns the address, send it the winning record.
+        If a node may be wrong about whether it owns the address, send it the winning record.
         """
         known = self.records.get(record.ip, record)
         if self.merge(record, now=now):
             if known.node not in {sender, record.node} and self._relays_to(known.node):
                 self.channel.send(known.node, (record,), now=now)
             return (record,)
-        if record.node == sender and known != record:
+        if sender in {record.node, known.node} and known != record:
             self.channel.send(sender, (known,), now=now)
         return ()
 

@@ -94,7 +94,8 @@ htmx.registerExtension("users-own", {
 });
 
 document.addEventListener("click", ({ target }) => target.matches("button.copy") && copyCommands(target));
-field.addEventListener("input", rememberSearch);
+// On the document, so that the search has been sent: this takes milliseconds.
+document.addEventListener("input", ({ target }) => target === field && rememberSearch());
 // After Back, the browser may show the filters as they were left, above the earlier rows.
 window.addEventListener("pageshow", ({ persisted }) => persisted && element("filters")?.reset());
 form.addEventListener("htmx:before:request", ({ detail }) => requests.add(detail.ctx));

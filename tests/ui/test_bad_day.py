@@ -70,7 +70,7 @@ def test_advice_has_no_button_and_its_command_is_copied_alone(page, saved):
     steps = page.locator("#faults .do").last.get_by_role("listitem")
     expect(steps.first).to_have_text("set remote-as 64512 for the nodes on the router")
     edit = "kubectl edit -n metallb-system bgppeer.metallb.io/tor-b"
-    assert copied(page, steps.filter(has_text="create a second BGPPeer")) == edit
+    assert copied(page, steps.last) == edit
 
 
 def test_each_alternative_has_its_own_button_beside_its_side_effect(page, saved):

@@ -1,15 +1,24 @@
 """The watches behind `--watch` and the web page."""
 
 import asyncio
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import aclosing, asynccontextmanager, contextmanager
 
 import pytest
 from tests.fakes.memory_api import MemoryApi, merge
 from tests.fakes.virtual_time import run_virtual
 
+from ferrolb.diagnostics.collect import CollectError, follow_answers
 from ferrolb.diagnostics.collect.live import LiveSource
 from ferrolb.diagnostics.collect.source import Query
-from ferrolb.platform.kube import ENDPOINT_SLICES, EVENTS, NODES, PODS, SERVICES, NotFoundError
+from ferrolb.platform.kube import (
+    ENDPOINT_SLICES,
+    EVENTS,
+    NODES,
+    PODS,
+    SERVICES,
+    ForbiddenError,
+    NotFoundError,
+)
 
 pytestmark = pytest.mark.anyio
 
@@ -55,6 +64,42 @@ async def test_a_watch_that_fails_counts_as_lost():
     await answer_from(source, "broken")
     await asyncio.wait_for(source.changed.wait(), 10)
     assert source.lost_watches == 1
+
+
+class StartingApi(MemoryApi):
+    """It refuses the kinds in `refused`, as an API server does until it has read the roles."""
+
+    refused = ()
+
+    async def list_page(self, path, options=None):
+        if path.rpartition("/")[2] in self.refused:
+            raise ForbiddenError(path, code=403)
+        return await super().list_page(path, options)
+
+
+@pytest.mark.parametrize("kind", ["services", "nodes"])
+def test_a_refusal_by_a_starting_api_server_is_soon_forgotten(kind):
+    async def main():
+        api, rounds = StartingApi(), iter(["before", "away", "starting", "back"])
+
+        async def question(reader):
+            if (now := next(rounds)) == "away":
+                raise CollectError("noApiServer", "It is away.")
+            api.refused = [kind] if now == "starting" else []
+            if now != "before":
+                await reader.read_objects(NODES)
+                await reader.read_objects(SERVICES)
+                reader.require("Service")
+            return reader.snapshot().unread
+
+        async with aclosing(follow_answers(api, question)) as answers:
+            for _ in range(3):
+                starting = await anext(answers)
+            assert starting != {}
+            async with asyncio.timeout(5):
+                assert await anext(answers) == {}
+
+    run_virtual(main())
 
 
 def thing(name, labels=None, **rest):

@@ -67,6 +67,8 @@ async def follow_answers[T](
                 answer = outage = outage or _unknown_answer(error)
             took_s = clock() - began
             yield answer
+            if outage or failures:  # a starting API server may have refused some lists
+                await source.forget_unwatched()
             if outage is None:
                 await _wait_for_change(source, took_s)
             failures = failures + 1 if outage or source.lost_watches > lost else 0

@@ -144,7 +144,8 @@ def _measure_help(trial: Trial) -> None:
 
 def _measure_growth(trial: Trial) -> None:
     """Use files, because a server would need many minutes to store the larger cluster."""
-    nodes, few = trial.sizes.command_nodes, trial.sizes.command_services
+    # with twice as many, `reservations` would refuse: a pool takes at most 4,000
+    nodes, few = trial.sizes.command_nodes, trial.sizes.command_services // 2
     clusters = [[*fleet.whole(nodes, services)] for services in (few, few * GROWTH)]
     ours = [_save(trial, (obj for _, obj in items)) for items in clusters]
     metallbs = [_save(trial, _under_metallb(items)) for items in clusters]

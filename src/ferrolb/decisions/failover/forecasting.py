@@ -74,4 +74,5 @@ def _from_ranking(
         is_eligible=ctx.node in ranking.order,
         pool=election.pool,
         advertisements=election.advertisements,
+        is_pinned=should_pin(ctx, ev, election),
     )

@@ -2,7 +2,7 @@
 
 Records prevent double answers only between speakers that reach each other. A missing speaker may
 still run, and answer for the same address. If its node replies to a probe, it is a *claimant*, and
-`rules` settles the dispute.
+`rules` settles the dispute. A stand-in has no dispute: it stops answering.
 
 A probe changes no cache of a client or switch. So it does no harm if this node is the one at fault.
 """
@@ -13,7 +13,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover.actions import Probe
-from ferrolb.decisions.failover.states import Owning
+from ferrolb.decisions.failover.states import Owning, StandingIn
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Set
@@ -103,7 +103,7 @@ class ClaimantSearch:
         """
         if self._claimant is None and claimant.node in self._lost_at:
             self._claimant = claimant
-            self._round = self._owned_addresses()
+            self._round = self._answered_addresses()
             self._due = min(self._due, now + HURRIED_S)
 
     def take_reply(self, ip: IPAddress, mac: MacAddress) -> bool:
@@ -124,7 +124,7 @@ class ClaimantSearch:
         self._unanswered = None
         if not self._round:
             self._claimant = None
-            self._round = self._owned_addresses()
+            self._round = self._answered_addresses()
         if self._claimant is not None:
             ip = self._round.pop()
             self._unanswered = (ip, self._claimant.mac)
@@ -136,11 +136,17 @@ class ClaimantSearch:
         shared_s = PAUSE_PER_OWNER_S * len(self._present & owners)
         self._due = now + max(PAUSE_S, shared_s, BACKOFF * (now - self._since))
 
-    def _owned_addresses(self) -> list[IPAddress]:
-        """Return the addresses that this node answers for by a record, the latest arrival last."""
+    def _answered_addresses(self) -> list[IPAddress]:
+        """Return the addresses that this node owns or stands in for, the latest arrival last."""
         announcements = sorted(self._groups.announcements.values(), key=lambda each: each.moved_at)
-        owned = (each for each in announcements if isinstance(each.state, Owning))
-        return list(dict.fromkeys(ip for each in owned for ip in each.addresses))
+        answered = filter(self._may_have_claimant, announcements)
+        return list(dict.fromkeys(ip for each in answered for ip in each.addresses))
+
+    def _may_have_claimant(self, announcement: Announcement) -> bool:
+        state = announcement.state
+        if isinstance(state, StandingIn):
+            return any(name != state.owner for name in self.missing)
+        return isinstance(state, Owning)
 
     def _set_missing(self, candidates: dict[NodeName, float], now: float) -> None:
         known = self._lost_at

@@ -52,10 +52,19 @@ class Scene:
             lambda: re.search(pattern, self.router.routes(version).get(prefix, "")),
         )
 
+    def wait_only_link_local(self, *unusable):
+        def holds():
+            route = self.router.routes(6).get(SIX, "")
+            return "fe80::" in route and not any(ip in route for ip in unusable)
+
+        wait_until("the IPv6 route has only the link-local next hop", holds)
+
 
 @pytest.fixture
 def scene(kind, tmp_path):
     with new_network() as world:
+        # BIRD needs a link-local address of its own, and the kernel's is still tentative
+        world.run("ip", "address", "add", "fe80::2/64", "dev", "eth0", "nodad", at="router")
         yield Scene(world, tmp_path, kind)
 
 
@@ -65,8 +74,7 @@ def test_the_ipv6_next_hop_of_an_ipv4_session_follows_the_interface(scene):
     scene.address("add", "fd00:99::d/64 nodad preferred_lft 0")
     since = scene.connect(ROUTER)
     scene.wait_hop(FOUR, NODE)
-    assert not scene.router.routes(6)
-    assert scene.node.ask()["tor"]["versions"] == [4]
+    scene.wait_only_link_local("fd00:99::d")
 
     scene.address("add", "fd00:99::a/64 nodad")
     scene.wait_hop(SIX, "fd00:99::a")
@@ -77,7 +85,7 @@ def test_the_ipv6_next_hop_of_an_ipv4_session_follows_the_interface(scene):
     scene.address("change", "fd00:99::b/64 nodad preferred_lft 0")
     scene.wait_hop(SIX, "fd00:99::a")
     scene.address("delete", "fd00:99::a/64")
-    scene.router.wait_for(6)
+    scene.wait_only_link_local("fd00:99::a", "fd00:99::b", "fd00:99::d")
     assert scene.established() == since
 
 

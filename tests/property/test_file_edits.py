@@ -183,8 +183,9 @@ class Site:
         if any(state["status"].get("result") == "Invalid" for state in states):
             self.counts["invalid"] += 1
             answer = await ask_status(SnapshotReader(ApiSource(self.cluster.server)))
-            said = str([one["text"].partition("delete")[2] for one in answer.details["findings"]])
-            assert any(f'"{name}"' in said for *_, name in edit.pruned), "status names no leftover"
+            lines = (line for one in answer.details["findings"] for line in one["do"])
+            deleted = {line.rpartition("/")[2] for line in lines if "kubectl delete" in line}
+            assert deleted & {name for *_, name in edit.pruned}, "status names no leftover"
 
 
 def deletes_a_pool_late(steps):

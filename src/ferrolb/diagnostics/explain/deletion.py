@@ -26,7 +26,7 @@ _LOSSES: Final = {
     EffectCode.ADDRESS_LOST: "takes the address of {}",
     EffectCode.ADDRESS_CHANGED: "changes the address of {}",
     EffectCode.ANNOUNCEMENT_LOST: "ends the announcement of {}",
-    EffectCode.ADDRESS_MOVED: "moves {} to other nodes or routers",
+    EffectCode.ADDRESS_MOVED: "moves {} to other nodes or BGPPeers",
 }
 
 _KNOWN: Final = WeakKeyDictionary["Decisions", dict[object, tuple[str, ...]]]()

@@ -53,7 +53,7 @@ _MEANINGS: Final = {
     EffectCode.ANNOUNCEMENT_LOST: (Severity.ERROR, "would no longer be announced"),
     EffectCode.ADDRESS_RELEASED: (Severity.ERROR, "would give up {} address"),
     EffectCode.NO_ADDRESS: (Severity.ERROR, "would wait for an address"),
-    EffectCode.ADDRESS_MOVED: (Severity.WARNING, "would move to other nodes or BGPPeers"),
+    EffectCode.ADDRESS_MOVED: (Severity.WARNING, "would move to other nodes or routers"),
     EffectCode.ADDRESS_ASSIGNED: (Severity.OK, "would get an address"),
     EffectCode.ANNOUNCEMENT_ADDED: (Severity.OK, "would gain an announcement"),
 }

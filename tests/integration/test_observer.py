@@ -13,6 +13,9 @@ from ferrolb.platform import kube
 
 pytestmark = pytest.mark.rule("OBS-2")
 
+ANOTHER_POD = "127.0.0.6"
+"""A service mesh's sidecar passes other Pods' requests on from this address."""
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
@@ -36,10 +39,16 @@ def set_status(cluster, name, status, namespace="default"):
 def observe(cluster, component, *arguments):
     port = free_port()
     flags = ("--observe", f"--kubeconfig={cluster.kubeconfig}", f"--port={port}", *arguments)
-    process = start(component, *flags, log=cluster.folder / f"{component}.log")
+    process = start(component, *flags, log=cluster.folder / f"{component}-{port}.log")
     cluster.controllers.append(process)
     wait_until("the first comparison", lambda: '"compared"' in process.text())
-    return process, lambda path: httpx2.get(f"http://127.0.0.1:{port}{path}", trust_env=False)
+
+    def get(path, source="127.0.0.1", **options):
+        transport = httpx2.HTTPTransport(local_address=source)
+        with httpx2.Client(transport=transport, trust_env=False) as client:
+            return client.get(f"http://127.0.0.1:{port}{path}", **options)
+
+    return process, get
 
 
 def test_a_needless_move_is_in_log_metrics_and_summary_and_nothing_is_written(cluster):
@@ -59,6 +68,21 @@ def test_a_needless_move_is_in_log_metrics_and_summary_and_nothing_is_written(cl
     assert get("/readyz").status_code == 200
     assert process.stop() == 0
     assert cluster.writes() - before == {"services/status": 1}
+
+
+def test_another_pod_learns_no_name_and_no_address(cluster):
+    set_status(cluster, "service/web", {"loadBalancer": {"ingress": [{"ip": "10.0.0.1"}]}})
+    process, get = observe(cluster, "controller")
+    set_status(cluster, "service/web", {"loadBalancer": {"ingress": [{"ip": "10.0.0.5"}]}})
+    wait_until("the log line", lambda: "default/web" in process.text())
+    for path in ("/summary", "/metrics", "/readyz"):
+        text = get(path, ANOTHER_POD, headers={"X-Forwarded-For": "127.0.0.1"}).text
+        assert "web" not in text
+        assert "10.0.0." not in text
+    summary, own = get("/summary", ANOTHER_POD).json(), get("/summary").json()
+    assert summary["total"] == own["total"] == {"documented": 0, "unexplained": 1}
+    assert summary["differences"][0].keys() == own["differences"][0].keys()
+    assert process.stop() == 0
 
 
 def test_the_summary_is_written_on_request(cluster):

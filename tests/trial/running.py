@@ -108,14 +108,17 @@ class Trial:
                     break
                 await asyncio.sleep(1)  # the observer's own interval
             self._count(summary)
+            self._log_differences(pod["metadata"]["name"])
 
     def _count(self, summary):
         self.summaries[summary["component"]] = summary
         log(f"  {summary['component']}: now {summary['current']}, in all {summary['total']}")
         for subject, results in summary["subjects"].items():
             self.results[subject].update(results)
-        for one in summary["differences"]:
-            text = json.dumps({name: value for name, value in one.items() if name != "ended"})
-            if text not in self._logged:
-                self._logged.add(text)
-                log(f"  {one['result'].upper()} {text}")
+
+    def _log_differences(self, pod):
+        """Read them from the observer's log, because its summary names no Service."""
+        for line in self._cluster.kubectl("logs", "-n", OBSERVER, pod).splitlines():
+            if ' difference"' in line and line not in self._logged:
+                self._logged.add(line)
+                log(f"  {line}")

@@ -7,6 +7,7 @@ import os
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from time import process_time
 from typing import TYPE_CHECKING, Final
 
@@ -53,6 +54,12 @@ _PUBLISH_S: Final = 10.0
 """The shortest time between two writes of the observer's results to its ConfigMap."""
 
 _FIRST_ROUND: Final = "the first comparison"
+
+_OWN_POD: Final = ("127.0.0.1", "::ffff:127.0.0.1", "::1")
+"""Where `kubectl port-forward` connects from, once the API server has authorised it.
+
+Other loopback addresses do not count: a service mesh's sidecar uses them for other Pods' requests.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -124,14 +131,18 @@ class _Observer:
         """Return the HTTP app that serves health probes, metrics and the summary of differences.
 
         It admits every client: checking a token means creating a TokenReview, and the observer must
-        work with read-only access to the API.
+        work with read-only access to the API. So only clients in its own Pod learn names and
+        addresses.
         """
         registry = new_registry()
         registry.register(self._report)
         probes = health_app(self._health)
-        apps = {"/metrics": metrics_app(registry), "/summary": Pages({"/summary": self._summary})}
+        metrics = metrics_app(registry)
 
         async def answer(scope: Scope, receive: Receive, send: Send) -> None:
+            host, _ = scope.get("client") or ("", 0)
+            summary = partial(self._summary, is_public=host not in _OWN_POD)
+            apps = {"/metrics": metrics, "/summary": Pages({"/summary": summary})}
             await apps.get(scope["path"].rstrip("/"), probes)(scope, receive, send)
 
         return answer
@@ -207,7 +218,8 @@ class _Observer:
             if path not in self._client.watched and not watch.cache.is_absent
         ]
 
-    def _summary(self) -> Page:
+    def _summary(self, *, is_public: bool) -> Page:
         if missing := self._health.missing:
             return Page(body=f"waiting for {', '.join(missing)}\n".encode(), status=503)
-        return Page(body=self._report.summary().encode(), content_type="application/json")
+        body = self._report.summary(is_public=is_public).encode()
+        return Page(body=body, content_type="application/json")

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 _DIFFERENT: Final = (Result.DOCUMENTED, Result.UNEXPLAINED)
 _LABELS: Final = ("subject", "result")
+_PRIVATE: Final = ("object", "metallb", "ferrolb")
+"""The fields of a difference that name Services, nodes or addresses."""
 
 
 def log_difference(difference: Difference) -> None:
@@ -79,8 +81,11 @@ class Report(Collector):
         line = f"{self._total()[Result.UNEXPLAINED]} unexplained since the start; now {counts}"
         return f"{line} ({obstacles[0]})" if obstacles else line
 
-    def summary(self) -> str:
-        """Return the comparison with MetalLB as JSON; it changes only when a result does."""
+    def summary(self, *, is_public: bool = False) -> str:
+        """Return the comparison with MetalLB as JSON; it changes only when a result does.
+
+        In a public summary, the fields that name Services, nodes or addresses are empty.
+        """
         observation = self._observation
         ledger = self._ledger
         content = {
@@ -99,6 +104,7 @@ class Report(Collector):
             "differences": [
                 {
                     **_fields(difference),
+                    **dict.fromkeys(_PRIVATE if is_public else (), ""),
                     "since": self._time(difference.since),
                     "ended": difference.has_ended,
                 }

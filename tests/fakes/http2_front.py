@@ -122,6 +122,12 @@ class Connection:
         if code:
             self._writer.close()
 
+    def fall_silent(self) -> None:
+        """Freeze, and send no more of the open responses either."""
+        self.is_frozen = True
+        for task in self.tasks.values():
+            task.cancel()
+
     def reset(self, code: int) -> None:
         """End every request."""
         for stream, task in list(self.tasks.items()):

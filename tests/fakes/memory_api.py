@@ -56,6 +56,7 @@ class MemoryApi:
     server = "memory"
     namespace = ""
     server_time = None
+    has_silent_connection = False
     settings = ClientSettings()
 
     def __init__(self):

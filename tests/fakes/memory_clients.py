@@ -120,6 +120,7 @@ class Client:
 
     server = "memory"
     server_time = None
+    has_silent_connection = False
     settings = MemoryApi.settings
 
     def __init__(self, access, rights):

@@ -16,6 +16,7 @@ from tests.support.netns import new_world
 RETURNING_API = str(Path(__file__).parent.parent / "fakes" / "returning_api.py")
 LONG_OUTAGE = str(Path(__file__).parent.parent / "fakes" / "long_outage.py")
 CUTTING_RELAY = str(Path(__file__).parent.parent / "fakes" / "cutting_relay.py")
+SILENT_RESTORE = str(Path(__file__).parent.parent / "fakes" / "silent_restore.py")
 UNREADY_SPEAKER = str(Path(__file__).parent.parent / "fakes" / "unready_speaker.py")
 METALLB = "/apis/metallb.io/v1beta1/namespaces/metallb-system"
 LEFT_BEHIND = {
@@ -105,6 +106,15 @@ def test_in_a_long_outage_one_write_asks_for_all_and_then_all_are_made(tmp_path)
     refused, took_s = json.loads(done.stdout)
     assert count <= refused < 2 * count  # each for itself would be nine times as many
     assert took_s < 5.0
+
+
+@pytest.mark.rule("K2")
+def test_a_restore_before_the_silent_server_is_given_up_assigns_no_address_twice(tmp_path):
+    objects = [pool("p", "192.0.2.1/32"), service("restored"), service("waiting")]
+    (tmp_path / "objects.json").write_text(json.dumps(objects))
+    command = [sys.executable, SILENT_RESTORE, str(tmp_path)]
+    done = subprocess.run(command, capture_output=True, check=True, timeout=DEADLINE_S)
+    assert json.loads(done.stdout) == [["restored"]] * 30 + [["waiting"]]
 
 
 def behind_cutting_balancer(folder: Path, version: str, *, silence_s: int, seconds: int) -> Any:

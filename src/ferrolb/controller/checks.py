@@ -2,6 +2,10 @@
 
 The API server may have been restored from a backup meanwhile. Services may then hold addresses that
 the engine considers free.
+
+A server that vanishes without closing its connection is given up only after 16 to 24 s, but from
+10 s on, requests take a new connection and can reach a restored server. So a silent connection
+stops writes too. HTTP/1.1 has no pings, and therefore lacks this protection.
 """
 
 from __future__ import annotations
@@ -14,17 +18,20 @@ from ferrolb.platform.kube import ConflictError
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ferrolb.platform.kube import Cache
+    from ferrolb.platform.kube import ApiClient, Cache
 
 
 class Checks:
     """Blocks assignments until the caches have been listed again after a lost connection."""
 
-    def __init__(self, caches: Sequence[Cache[Any]], on_checked: Callable[[], None]) -> None:
+    def __init__(
+        self, client: ApiClient, caches: Sequence[Cache[Any]], on_checked: Callable[[], None]
+    ) -> None:
         """Create a gate that blocks assignments while `caches` are relisted after an outage.
 
         `on_checked` is called once all caches are relisted, before assignments resume.
         """
+        self._client = client
         self._caches = caches
         self._on_checked = on_checked
         self._checked = asyncio.Event()
@@ -40,7 +47,7 @@ class Checks:
             await self._checked.wait()
 
     def require_unchanged(self, losses: int) -> None:
-        """Refuse a write if the API connection was lost after the write was decided.
+        """Refuse a write if the API connection is silent, or was lost since it was decided.
 
         `losses` is the value that `self.losses` had at the time of the decision.
 
@@ -49,6 +56,8 @@ class Checks:
         """
         if losses != self.losses:
             raise ConflictError("the connection was lost since this was decided", code=409)
+        if self._client.has_silent_connection:
+            raise ConflictError("this was decided from watches that are silent", code=409)
 
     def _update(self) -> None:
         is_checked = all(cache.is_checked for cache in self._caches)

@@ -177,6 +177,14 @@ async def test_a_connection_that_went_silent_gets_no_new_request(front, new_clie
         assert watches[0].error is None  # it may still be that an answer is late
 
 
+async def test_a_connection_counts_as_silent_only_until_its_watches_have_failed(front, new_client):
+    async with new_client(ping_s=0.5) as client, watching(client, 1) as (watch,):
+        front.connections[0].is_frozen = True
+        await until(lambda: client.has_silent_connection)
+        await until(lambda: watch.error)
+        assert not client.has_silent_connection
+
+
 async def test_a_server_that_leaves_keeps_its_watches_and_gets_no_more(api, front, new_client):
     async with new_client() as client, watching(client, 2) as old:
         front.connections[0].leave()

@@ -58,6 +58,11 @@ class Multiplexer(httpx2.AsyncBaseTransport):
         self._is_reported = False
         """Whether the fallback to HTTP/1.1 after a violation of HTTP/2 has been logged."""
 
+    @property
+    def has_silent_connection(self) -> bool:
+        """Whether a request or a watch waits on a connection whose server has stopped answering."""
+        return any(each.is_used and each.is_silent for each in self._connections)
+
     @override
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
         """Send a request over a shared HTTP/2 connection, or else by HTTP/1.1."""

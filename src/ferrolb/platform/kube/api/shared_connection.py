@@ -63,17 +63,21 @@ class SharedConnection:
 
     def has_room(self, body_bytes: int = 0) -> bool:
         """Return whether the connection is alive and can take a request with this body size."""
-        silence_s = clock.now() - self._heard_at
         return (
             self.is_open
             and not self._is_retired
-            and silence_s < LATE_PINGS * self._ping_s
+            and not self.is_silent
             and self._machine.has_room(body_bytes)
         )
 
     @property
+    def is_silent(self) -> bool:
+        """Whether the answer to a PING is overdue."""
+        return clock.now() - self._heard_at >= LATE_PINGS * self._ping_s
+
+    @property
     def is_used(self) -> bool:
-        """Whether a request is under way."""
+        """Whether a request is under way, or its reader has yet to learn that it has failed."""
         return bool(self._bodies)
 
     async def started(self) -> None:
@@ -153,7 +157,6 @@ class SharedConnection:
             self._is_known.set()
             for body in self._bodies.values():
                 body.fail(error)
-            self._bodies.clear()
             await self._stream.aclose()
 
     async def _read(self) -> None:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.announce.backups import with_backups
 from ferrolb.decisions.announce.decision import Announce, decide, judge, unfit_reason
+from ferrolb.decisions.announce.doubts import Doubt
 from ferrolb.decisions.announce.other_nodes import ALL_LINKS, RouterLinks
 from ferrolb.decisions.announce.parts import addresses_of, keyed_parts
 from ferrolb.decisions.announce.reasons import Reason, WithholdReason, reason_for
@@ -103,6 +104,8 @@ class RouteElection(NamedTuple):
         """Return the routes of `node`, whose configuration is `bgp`; see `decide_routes`.
 
         Those that it would withhold if the routers had all routes that are in doubt are backups.
+        A normal route stays so until pings have shown that an unheard node lives: if that is dead,
+        the change and its reversal would each move connections.
         """
         is_announcing = node in self.announcers
         given = partial(
@@ -118,6 +121,10 @@ class RouteElection(NamedTuple):
             return needed
         awaited = (hoped.replacements - needed.replacements) or hoped.replacements
         awaited = awaited or links.restarting & endpoints.nodes
+        replacements = needed.replacements | awaited
+        is_unasked = {links.doubts.get(name) for name in awaited} == {Doubt.UNHEARD}
+        if is_unasked and previous is not None and not previous.awaited:
+            return replace(needed, replacements=replacements)
         labels = [self.view.nodes[name].labels for name in awaited & self.view.nodes.keys()]
         rivals = [
             each
@@ -128,7 +135,6 @@ class RouteElection(NamedTuple):
             if each.selects(service.labels) and any(map(each.is_at, labels))
         ]
         routes = with_backups(needed.routes, normal, rivals)
-        replacements = needed.replacements | awaited
         return replace(needed, routes=routes, replacements=replacements, awaited=awaited)
 
     def as_reported(self) -> RouteElection:

@@ -106,6 +106,7 @@ class Replica:
         rank: Callable[[Record], bytes],
         chance: Callable[[], float],
         relays_to: Callable[[NodeName], bool] = lambda _: False,
+        expects: Callable[[NodeName], bool] = lambda _: True,
     ) -> None:
         """Create an empty copy of the address owners and node data.
 
@@ -115,12 +116,13 @@ class Replica:
             chance: returns a random number from 0 to below 1.
             relays_to: whether to tell a given node when another has taken its address. The new
                 owner does that too, but may stop before its message arrives.
+            expects: whether a given node should have a speaker. Others get few repetitions.
         """
         self._relays_to = relays_to
         self._node = node
         self._rank = rank
         self._chance = chance
-        self.channel: Final = Channel(node, first_sequence=int(chance() * 2**32))
+        self.channel: Final = Channel(node, first_sequence=int(chance() * 2**32), expects=expects)
         self.records: Final[dict[IPAddress, Record]] = {}
         self.facts: Final[dict[NodeName, Facts]] = {}
         self.is_complete = False

@@ -250,11 +250,14 @@ def test_a_peer_that_never_answers_is_given_up():
     assert len(speakers.sent) < 61 * 5.5
 
 
-def test_a_peer_that_is_heard_again_gets_what_waits_for_it_at_once():
-    channel = Channel("n1", first_sequence=0)
+@pytest.mark.parametrize(("is_expected", "datagrams"), [(True, 28), (False, 8)])
+def test_a_peer_that_is_heard_again_gets_what_waits_for_it_at_once(is_expected, datagrams):
+    channel, sent = Channel("n1", first_sequence=0, expects=lambda _: is_expected), []
     channel.send("n2", [Withdrawn(IP)], now=0.0)
     while (now := channel.next_deadline()) < 5:
-        (unacknowledged,) = channel.datagrams_to_send(now=now)
+        sent += channel.datagrams_to_send(now=now)
+    (unacknowledged,) = {*sent}
+    assert len(sent) == datagrams
     now -= 0.1
     assert channel.datagrams_to_send(now=now) == []
     channel.on_datagram(encode_message("n2", 7, [Ping()])[0], now=now)

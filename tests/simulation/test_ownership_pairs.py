@@ -74,6 +74,10 @@ RARE = {
         Setup(annotation="failback=never", network=Network.ISOLATED, seed=603408),
         ((0.0, "gossip fails", 1), (4.1, "gossip fails", 0)),
     ),
+    "a successor answers the waiting clients, although it dies before they ask again": Case(
+        Setup(nodes=4, annotation="failback=2s", failover_s=3.0, seed=842308),
+        ((0.0, "reboot", 0), (4.1, "reboot", 1)),
+    ),
 }
 
 

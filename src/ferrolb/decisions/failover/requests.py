@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
 from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -13,6 +14,12 @@ REPEAT_S: Final = 3.0
 
 WAITS_S: Final = 1.0
 """A client waits so long for a reply before it asks again."""
+
+MAX_WAITING: Final = 4
+"""The most clients of an address that get a late reply after its takeover. Others ask again.
+
+They are few, because a switch counts the replies along with the takeover's frames.
+"""
 
 POLLING_S: Final = 0.2
 """ARP or NDP requests closer together than this are polling, copies or a flood, not retries.
@@ -50,6 +57,11 @@ class Asked(NamedTuple):
     """Whether a client is retrying an ARP or NDP request, and whether it seems to get no reply."""
 
     is_repeated: bool
+    keeps_waiting: bool
+    """Whether it still asks although a stand-in should have answered its first retry.
+
+    After `UNHEARD` requests in a row it may be a monitor, to which two answers are a conflict.
+    """
     is_unheard: bool
 
 
@@ -105,7 +117,11 @@ class Requests:
             oldest = next(iter(self._times))
             del self._times[oldest]
         self._times[ip, client] = times
+        retries = [after - before <= REPEAT_S for before, after in pairwise(times)]
+        is_repeated = not is_polling and retries[-1:] == [True]
+        may_be_monitor = len(times) == UNHEARD and all(retries)
         return Asked(
-            is_repeated=not is_polling and len(times) > 1 and now - times[-2] <= REPEAT_S,
+            is_repeated=is_repeated,
+            keeps_waiting=is_repeated and retries[-2:] == [True, True] and not may_be_monitor,
             is_unheard=len(times) == UNHEARD and times[0] >= max(since, now - UNHEARD_S),
         )

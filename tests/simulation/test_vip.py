@@ -66,6 +66,36 @@ def test_a_crash_just_after_a_cables_return_leaves_the_address_with_the_successo
     assert faults_of(Case(Setup(nodes=4, network=Network.ISOLATED, seed=518256), events)) == []
 
 
+def test_a_shutdown_just_after_a_quick_reboot_is_no_pause():
+    setup = Setup(network=Network.SUPPRESSING, failover_s=4.5, seed=661318)
+    assert faults_of(Case(setup, ((0.0, "reboot", 0), (2.9, "shutdown", 0)))) == []
+
+
+@pytest.mark.parametrize("nodes", [2, 3])
+@pytest.mark.parametrize("network", Network)
+@pytest.mark.parametrize(
+    ("silence", "least_s", "most_s"), [("down", 3.0, 3.7), ("cut", LIFETIME_S + 2, LIFETIME_S + 6)]
+)
+def test_an_absent_program_is_awaited_after_a_short_silence_only_if_the_address_is_still_there(
+    nodes, network, silence, least_s, most_s
+):
+    world, owner = started(nodes=nodes, network=network, failover_s=3.0)
+    world.strike(owner, silence, 2.0)
+    world.strike(owner, "stopped")
+    assert least_s <= time_to_move(world, VIP, within_s=30.0) <= most_s
+    assert world.doubles == []
+
+
+def test_a_node_that_is_cut_off_does_not_take_its_own_kernel_for_a_witness():
+    world, owner = started(nodes=2, has_gateway=False, failover_s=3.0)
+    (other,) = (node for node in world.nodes.values() if node is not owner)
+    world.strike(other, "cut", 10.0)
+    world.run(9.0)
+    assert other in world.holders
+    world.run(15.0)
+    assert world.holders == [owner]
+
+
 @pytest.mark.parametrize(("own_s", "others_s"), [(3, 0.3), (0.3, 3)])
 def test_the_failover_time_of_the_holder_applies(own_s, others_s):
     world, owner = started(failover_s=others_s)

@@ -12,6 +12,7 @@ differences from a speaker:
   consent.
 - A node whose program is absent keeps the address until its lifetime in the kernel expires, even if
   its API server is not ready. `Ownership` behaves so when told that the API is unreachable.
+  A quick reboot removes the address sooner, so the other nodes ping the address itself too.
 - No node answers ARP or NDP on behalf of another: clients' requests only name witnesses.
 """
 
@@ -130,6 +131,7 @@ class Holder:
             grace_s=lifetime_s + EXPIRY_S,
             shortens_hangs=False,
             may_split=False,  # nodes differ in their addresses while a family is being added
+            is_in_kernel=True,
             budget=budget,
             chance=chance,
             # a node outside the gossip is a claimant of a held address, otherwise a foreign host

@@ -21,6 +21,9 @@ PHYSICAL_FAILOVER_S: Final = 0.3
 VIRTUAL_FAILOVER_S: Final = 3.0
 """The short time on a virtual machine, which snapshots and live migrations pause."""
 
+REBOOT_S: Final = 1.0
+"""No reboot takes less. With a longer failover time, one may pass for a pause."""
+
 MAX_FAILOVER_S: Final = 30.0
 """Soon after this time, Kubernetes declares the node not ready."""
 

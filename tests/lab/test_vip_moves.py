@@ -19,11 +19,11 @@ def lab(tmp_path):
         yield up
 
 
-def start(lab, *nodes, **settings):
+def start(lab, *nodes, flags=(), **settings):
     """Start server and `vip` on these nodes; return them, the holder first."""
     for node in nodes:
         lab.start_stand_in(node)
-        lab.start_vip(node, *PATIENT, **settings)
+        lab.start_vip(node, *PATIENT, *flags, **settings)
     lab.wait_ready(*nodes)
     (holder,) = lab.wait("a node has it", lambda: lab.holders(VIP6))
     return holder, *(node for node in nodes if node != holder)
@@ -71,6 +71,21 @@ def test_the_successor_of_a_dead_node_ends_its_clients_connections(lab, rule):
     assert [watch.read() for watch in watches] == ["ended"] * 4
     lab.plug(holder, is_in=True)
     assert own.read() == "ended"
+
+
+def test_without_vip_the_address_moves_once_the_kernel_has_lost_it_as_in_a_quick_reboot(lab):
+    def pings():
+        return int(lab.world.run("nstat", "-asz", "IcmpInEchos", at=holder).split()[2])
+
+    holder, other = start(lab, "n1", "n2", flags=["--failover-time=1.1s"])
+    watch = lab.watch("client", VIP)
+    lab.kill("vip", holder)
+    enough = pings() + 60  # so that the other node trusts the way
+    lab.wait("the holder is pinged", lambda: pings() > enough)
+    assert (lab.holders(), watch.ask()) == ([holder], "ok")
+    for ip in (f"{VIP}/32", f"{VIP6}/128"):
+        lab.world.run("ip", "address", "flush", "to", ip, at=holder)
+    lab.wait("the other has it", lambda: lab.holders() == lab.holders(VIP6) == [other])
 
 
 def test_connections_outlast_changes_of_the_card_and_the_own_address_stays_first(lab):

@@ -24,6 +24,12 @@ def test_a_failback_does_not_wait_for_a_dead_node_whose_addresses_have_moved_in_
     assert takeovers.faults_of(case) == []
 
 
+def test_the_second_successor_keeps_its_turn_if_the_first_dies_during_a_takeover():
+    case = takeovers.case_at(303811259)
+    assert (case.failure, case.meanwhile) == ("off", "second death")
+    assert takeovers.faults_of(case) == []
+
+
 def test_the_comparison_finds_a_batch_that_ignores_the_successors(monkeypatch):
     monkeypatch.setattr(batches.Batches, "_likeness_of", lambda *_: "all alike")
     assert takeovers.faults_of(takeovers.case_at(7)) != []

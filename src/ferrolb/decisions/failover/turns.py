@@ -62,7 +62,8 @@ def await_turn(
     """Return whether it is this node's turn; if not, have the Service evaluated again then.
 
     Each node ahead in `line` gets `TURN_S`, and the first one `extra_s` more. The turns begin anew
-    when one of them takes an address, and for `busy_s` also when one answers a ping.
+    when one of them takes an address, and for `busy_s` also when one answers a ping. They do so too
+    when a node besides the owner dies, because it may have held back the turns of the others.
     """
     if ctx.node not in line:
         return False
@@ -74,7 +75,8 @@ def await_turn(
     if ev.wait_until(since + turns_s + LONG_TURN_S):
         return True
     last_active_at = max(ctx.took_at.get(name, -inf) for name in ahead)
-    began = max(since + extra_s, last_active_at)
+    owner = None if ev.group.record is None else ev.group.record.node
+    began = max(since + extra_s, last_active_at, ctx.evidence.last_death_at(besides=owner))
     if busy_s:
         ev.dependencies += map(BusyPing, ahead)
         last_heard_at = max(ctx.heard_at.get(name, -inf) for name in ahead)

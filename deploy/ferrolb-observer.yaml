@@ -151,7 +151,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: observer
-        image: localhost/ferrolb:0.12.0
+        image: localhost/ferrolb:0.13.0
         command:
         - /controller
         args:
@@ -251,7 +251,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: observer
-        image: localhost/ferrolb:0.12.0
+        image: localhost/ferrolb:0.13.0
         command:
         - /speaker
         args:

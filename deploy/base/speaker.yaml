@@ -55,7 +55,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: speaker
-          image: localhost/ferrolb:0.12.0
+          image: localhost/ferrolb:0.13.0
           command:
             - /speaker
           args:

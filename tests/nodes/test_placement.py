@@ -5,6 +5,7 @@ from contextlib import ExitStack
 import pytest
 from tests.nodes.conftest import restarts, wait_installed
 from tests.support.cluster import advertisement, pool, service, wait_until
+from tests.support.lab_cluster import FAILOVER_S
 from tests.support.repetitions import IS_LONG
 
 from ferrolb.sandbox.lab import holding
@@ -51,6 +52,11 @@ def test_connections_to_two_addresses_stay_open_when_the_node_of_the_third_dies(
     with ExitStack() as stack:
         held = [stack.enter_context(holding(cluster.lab, ip, 100)) for ip in kept]
         cluster.lab.fault("power-off", dead)
+        wait_until(  # during the failover time, stand-ins give the dead node's MAC address
+            "another node answers",
+            lambda: cluster.nodes_answering(lost) - {dead},
+            deadline_s=FAILOVER_S,
+        )
         successor = cluster.wait_owner(lost, among=NODES - {dead})
         assert cluster.curl(lost)["pod"].endswith(successor)
         cluster.lab.heal("power-off", dead)

@@ -7,6 +7,7 @@ from tests.nodes.releases import PREVIOUS_TAG, previous_manifest, write_previous
 from tests.nodes.services import add_service, addresses
 from tests.nodes.traffic import asked_meanwhile, serve_web, unbroken
 from tests.support.cluster import advertisement, pool, service, wait_until
+from tests.support.lab_cluster import FAILOVER_S
 
 pytestmark = pytest.mark.alone
 
@@ -86,6 +87,12 @@ def test_a_death_during_the_upgrade_leaves_one_node_for_both_families(image, dea
         before = owners(nodes)
         assert {*before.values()} == nodes
         cluster.lab.fault("power-off", dead)
+        for ip in (groups[name][0] for name in groups if before[name] == dead):
+            wait_until(  # during the failover time, stand-ins give the dead node's MAC address
+                "another node answers",
+                lambda ip=ip: cluster.nodes_answering(ip) - {dead},
+                deadline_s=FAILOVER_S,
+            )
         after = owners(nodes - {dead})
         moved = {name for name in groups if before[name] != after[name]}
         assert moved == {name for name in groups if before[name] == dead}

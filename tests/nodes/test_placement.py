@@ -62,6 +62,6 @@ def test_connections_to_two_addresses_stay_open_when_the_node_of_the_third_dies(
         cluster.lab.heal("power-off", dead)
         wait_until("its speaker was started again", lambda: restarts(cluster, dead) > before)
         wait_installed(cluster)
-        cluster.wait_owner(lost, among={dead})
+        cluster.wait_back(dead, lost)
     assert [one.broken for one in held] == [0, 0]
     assert all(cluster.wait_owner(ip) == node for ip, node in places.items())

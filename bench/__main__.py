@@ -63,8 +63,8 @@ own go to the folder of --results, as its timelines always do.
 @click.option(
     "--runs",
     type=click.IntRange(1),
-    help="Of `speakers`, `bgp`, `rest`, `clients` and `planned` (default 3), `trouble` (5), "
-    "and `arrival` (at least 3).",
+    help="Of `speakers`, `bgp`, `connections`, `rest`, `large`, `clients` and `planned` "
+    "(default 3), `trouble` (5), and `arrival` (at least 3).",
 )
 @click.option(
     "--row",

@@ -1,14 +1,10 @@
 """Which commit, programs and machine the samples come from."""
 
 from collections.abc import Mapping
-from typing import Final
 
 from bench.rows import SECTIONS
 from bench.saved import Run
 from bench.versions import Version
-
-_FORMER_TIMES: Final = {"65614612ed31": "0.3 s", "d2d24f0ce823": "3 s"}
-"""The failover time in the samples of these sources. Delete an entry with its samples."""
 
 
 def to_origins(run: Run, apart: Mapping[str, Version]) -> str:
@@ -28,14 +24,6 @@ def to_origins(run: Run, apart: Mapping[str, Version]) -> str:
         return f"All samples come from {origin}."
     lines = (f"- {', '.join(cases)}: {origin}." for (_, origin), cases in cases_of.items())
     return "The samples come from these builds:\n\n" + "\n".join(lines)
-
-
-def to_caveat(version: Version | None) -> str:
-    """Return a sentence if FerroLB's defaults in these samples are not today's."""
-    if version is None or version.source not in _FORMER_TIMES:
-        return ""
-    time = _FORMER_TIMES[version.source]
-    return f"**In these samples, FerroLB's failover time is {time}; today's default is 4.5 s.**"
 
 
 def _origin(run: Run, case: str) -> str:

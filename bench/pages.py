@@ -10,7 +10,7 @@ import click
 import msgspec
 
 from bench import saved, tables
-from bench.origins import to_caveat, to_origins
+from bench.origins import to_origins
 from bench.planned import results as planned_results
 from bench.planned import table as planned_table
 from bench.programs import ROOT
@@ -78,11 +78,9 @@ def to_pages(samples: Samples, page: Path) -> dict[Path, str]:
         headlines=tables.headline_table(run),
         tables=details,
         other_losses="\n\n".join(details[case] for case in SECTIONS if f"[{case}]" not in template),
-        trouble=trouble_table.to_table(samples.trouble, trouble_table.differing(samples.trouble)),
+        trouble=trouble_table.to_table(samples.trouble, trouble_table.notable(samples.trouble)),
         trouble_runs=trouble_table.to_runs(samples.trouble),
-        trouble_caveat=to_caveat(apart.get("trouble")),
         planned=planned_table.to_summary(samples.planned),
-        planned_caveat=to_caveat(apart.get("planned")),
     )
     return {page: _HEAD + re.sub(r" *\n\n+", "\n\n", text)}
 

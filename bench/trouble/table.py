@@ -35,13 +35,15 @@ def to_table(results: Results, rows: Sequence[str]) -> str:
     return "\n\n".join("\n".join(part) for part in (lines, causes) if part)
 
 
-def differing(results: Results) -> list[str]:
-    """Return the rows in which one product is worse than the other, or that lack one."""
+def notable(results: Results) -> list[str]:
+    """Return a node's death, and the rows in which one product is worse or is missing."""
     harms = {name: [median_harm(results.of(name, one)) for one in Product] for name in ROWS}
     return [
         name
         for name, (ours, theirs) in harms.items()
-        if not (ours and theirs) or any(_worse(ours, theirs) + _worse(theirs, ours))
+        if name == "death"
+        or not (ours and theirs)
+        or any(_worse(ours, theirs) + _worse(theirs, ours))
     ]
 
 

@@ -317,11 +317,7 @@ def _parted_move(scene: Scene) -> None:
     _move_pod(scene)
 
 
-@_row(
-    "the node is silent for 2 s",
-    cause="The silence is longer than the [failover time](failover.md#when-a-node-dies). "
-    "With today's default, it breaks nothing.",
-)
+@_row("the node is silent for 2 s")
 def _silence(scene: Scene) -> None:
     _nothing(scene)
     scene.interrupt(OWNER, "black-hole", "freeze", seconds=2)

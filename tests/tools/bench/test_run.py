@@ -155,6 +155,15 @@ def test_a_case_that_varies_has_three_runs_on_both_sides(bench):
     }
 
 
+def test_the_cases_of_the_readme_that_take_one_sample_have_three_runs(bench):
+    bench.run("--case=connections", "--case=large")
+    assert Counter(bench.measured) == {
+        "connections FerroLB": 3,
+        "connections MetalLB": 3,
+        "large FerroLB": 3,
+    }
+
+
 def test_a_named_page_shows_any_run(bench, tmp_path):
     bench.run("--quick", "--case=death", f"--page={tmp_path / 'page.md'}")
     assert "#many-addresses) | 1 s | 4 s |" in (tmp_path / "page.md").read_text()

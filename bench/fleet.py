@@ -37,7 +37,7 @@ TEAMS: Final = 50
 _POOLS: Final = {"lan": IPv4Network("10.51.0.0/16"), "routed": IPv4Network("198.18.0.0/16")}
 _ROUTERS: Final = {"a": "10.48.0.1", "b": "10.48.0.2"}
 _ASN: Final = 64512
-_MARK: Final = "ferrolb/1 #8 /300 +judge +lanes +place +pods +report +serve"
+_MARK: Final = "ferrolb/1 #8 /300 +flows +judge +pods"
 _ASN_LABEL: Final = "example.com/asn"
 _SOURCES: Final = "10.50.0.0/16"
 _SINCE: Final = datetime(2026, 1, 1, tzinfo=UTC)

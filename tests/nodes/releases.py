@@ -6,7 +6,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-import typing_extensions
 from tests.nodes.conftest import MACHINE, ROOT
 from tests.support.previous_release import unpack
 
@@ -37,7 +36,6 @@ def write_previous_image(folder: Path) -> Path:
     [package] = root.glob("usr/lib/**/*-packages/ferrolb")
     shutil.rmtree(package)
     unpack("src/ferrolb", folder).move(package)
-    shutil.copy(typing_extensions.__file__, package.parent)  # only the release imports it
     argv = (sys.executable, "-c", _COMPILE, root, package.parent)
     subprocess.run(argv, cwd=ROOT / "scripts", check=True)
     config = ImageConfig(architecture=MACHINE, entrypoint=("/usr/local/bin/ferrolb",))

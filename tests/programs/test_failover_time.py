@@ -25,7 +25,6 @@ from tests.programs.objects import (
 from tests.programs.places import announcers, led_to
 from tests.support.frames import question_of_client
 
-from ferrolb.decisions.election import read_report
 from ferrolb.decisions.failover import FailoverTimes
 from ferrolb.platform import clock
 
@@ -163,18 +162,6 @@ async def test_the_time_is_long_again_when_the_speaker_is_back():
         cluster.start("n1")
         await asyncio.sleep(REPORT_S)
         await assert_failover_takes(cluster, LONG_S)
-
-
-@in_virtual_time
-async def test_speakers_that_read_one_time_get_the_short_one_at_a_goodbye(monkeypatch):
-    def read_as_previous_release(metadata):
-        return read_report(b" ".join(word for word in metadata.split() if word[:1] != b"|"))
-
-    monkeypatch.setattr("ferrolb.decisions.failover.machine.read_report", read_as_previous_release)
-    async with three() as cluster:
-        await cluster.stop("n1")
-        await asyncio.sleep(AT_ONCE_S)
-        await assert_failover_takes(cluster, 0.3)
 
 
 @pytest.mark.parametrize("named", [{}, spec(LAYER2, interfaces=["eth1"])], ids=["any", "named"])

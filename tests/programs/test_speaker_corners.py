@@ -93,7 +93,7 @@ async def test_useless_statuses_do_not_hide_the_owner_from_starting_speakers():
 
 @in_virtual_time
 async def test_metadata_that_does_not_fit_into_the_gossip_still_reaches_the_others():
-    names = [f"long-name-{number}" for number in range(32)]  # with the rest, over 512 bytes
+    names = [f"long-name-{number}" for number in range(34)]  # with the rest, over 512 bytes
     async with running(
         SPEAKERS, NO_PROBES, spec(LAYER2, interfaces=names), link("n2", names[0])
     ) as cluster:

@@ -458,7 +458,7 @@ async def test_a_short_silence():
 
 @in_virtual_time
 async def test_metadata_that_is_too_long_for_metallbs_profile():
-    names = ["eth0", *(f"long-name-{number}" for number in range(34))]
+    names = ["eth0", *(f"long-name-{number}" for number in range(36))]
     async with transcribed("long_metadata", ONE_SPEAKER, SLOW_FAILOVER) as story:
         await story.skip()
-        await story.step("34 missing interfaces", spec(LAYER2, interfaces=names), for_s=AT_ONCE_S)
+        await story.step("36 missing interfaces", spec(LAYER2, interfaces=names), for_s=AT_ONCE_S)

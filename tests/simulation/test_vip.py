@@ -12,8 +12,6 @@ from tests.support.repetitions import variants
 from tests.support.vip_pairs import VIP_EVENTS, case_at, faults_of
 from tests.support.vip_world import LIFETIME_S, VIP, VIP6, VipWorld
 
-from ferrolb.decisions.election import PREVIOUS_RELEASE, PROTOCOL
-
 
 def started(*, is_routed=False, **setup):
     world = VipWorld(Setup(**setup), is_routed=is_routed).start()
@@ -302,14 +300,12 @@ def fail_over_through_all(world):
 
 @pytest.mark.parametrize("order", [1, -1], ids=["holder first", "holder last"])
 @pytest.mark.parametrize("has_failovers", [False, True])
-def test_both_families_stay_together_through_an_upgrade_and_a_rollback(order, has_failovers):
-    world, nodes = started_with(BOTH, protocol=PREVIOUS_RELEASE.vip_protocol)
-    for protocol in (PROTOCOL, PREVIOUS_RELEASE.vip_protocol, PROTOCOL):
-        for node in nodes[::order]:
-            node.protocol = protocol
-            restart_and_expect_no_move(world, node, BOTH)
-            if has_failovers:
-                fail_over_through_all(world)
+def test_both_families_stay_together_through_a_rollout(order, has_failovers):
+    world, nodes = started_with(BOTH)
+    for node in nodes[::order]:
+        restart_and_expect_no_move(world, node, BOTH)
+        if has_failovers:
+            fail_over_through_all(world)
     assert world.holders[0].process.machine.records[VIP6].node == world.holders[0].name
 
 

@@ -126,10 +126,9 @@ def test_frr_k8s_connects_without_the_source(saved):
     assert answer(saved, peer(sourceAddress="10.0.0.1"))["changes"] == []
 
 
-def test_an_older_speaker_is_said_to_ignore_the_nodes_own_values(saved):
+def test_an_archive_without_interfaces_gives_the_source_address_in_a_cidr(saved):
     saved.report("n1", addresses=("10.255.0.1",))
     annotations = {"ferrolb.io/source-address-from": "10.255.0.0/24"}
     found = answer(saved, PEER | {"metadata": PEER["metadata"] | {"annotations": annotations}})
     assert [one["sourceAddress"] for one in found["nodeSessions"]] == ["10.255.0.1", ""]
-    assert "the sessions of n1 until their speakers are replaced" in str(found["unknown"])
     assert "which address ferrolb.io/source-address-from finds on n2" in found["unknown"]

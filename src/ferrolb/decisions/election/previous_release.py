@@ -16,18 +16,6 @@ class PreviousRelease(NamedTuple):
     """The upgrade tests start from it."""
     flags: frozenset[str]
     """Without these in a speaker's gossip metadata, it elects by fewer rules. We read none."""
-    lacking_flags: frozenset[str]
-    """It does not send these, so the rules that they stand for wait until it is gone."""
-    reads_one_failover_time: bool
-    """It does not shorten a node's time at its speaker's end, so a leaving speaker does that."""
-    vip_protocol: int
-    """The protocol of its `ferrolb vip`, which keeps a record only for the first address."""
 
 
-PREVIOUS_RELEASE: Final = PreviousRelease(
-    version="0.12.0",
-    flags=frozenset({"drain", "lanes", "place", "report", "serve"}),
-    lacking_flags=frozenset({"flows"}),
-    reads_one_failover_time=True,
-    vip_protocol=1,
-)
+PREVIOUS_RELEASE: Final = PreviousRelease(version="0.13.0", flags=frozenset({"flows"}))

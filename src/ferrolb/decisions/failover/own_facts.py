@@ -49,13 +49,13 @@ class OwnFacts:
         self._metadata = metadata
         self._pending.must_review = True
 
-    def publish(self, *, is_returning: bool, oldest_protocol: int, now: float) -> None:
+    def publish(self, *, is_returning: bool, sees_plain_speaker: bool, now: float) -> None:
         """Send this node's interfaces and state to the other speakers, if they have changed."""
         before = self._replica.facts[self._ctx.node]
         facts = Facts(
             interfaces=self._ctx.own_interfaces.published(),
             is_returning=is_returning,
-            oldest_protocol=oldest_protocol,
+            sees_plain_speaker=sees_plain_speaker,
             is_shutting_down=self._is_shutting_down,
             metadata=self._metadata,
             macs=self._macs,

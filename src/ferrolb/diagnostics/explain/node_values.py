@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from ferrolb.diagnostics.explain.catalogue import of_node_values
 from ferrolb.diagnostics.explain.finding import on_nodes
-from ferrolb.diagnostics.report import Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -17,43 +16,20 @@ if TYPE_CHECKING:
 
 
 def no_session(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Finding | None:
-    """Return the finding that a node lacks its own values, or that its speaker ignores them."""
+    """Return the finding that a node lacks its own values."""
     if not decisions.node_bgp.has_node_values:
         return None
-    found = _missing_value(decisions, node, peer) or _ignored_values(decisions, node, peer)
-    return found if found and found.severity is Severity.ERROR else None
-
-
-def _missing_value(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Finding | None:
     for fault in decisions.bgp(node).faults:
         if fault.peer.name == peer.name and not _is_bridged(decisions, node, fault):
             return of_node_values.MISSING(node=node, peer=peer.name, what=fault.text, how=fault.fix)
     return None
 
 
-def _ignored_values(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Finding | None:
-    """Return a finding if an older speaker's session is not as the annotations ask."""
-    if not (peer.has_node_values and decisions.peers.ignores_node_values(node)):
-        return None
-    if decisions.facts[node].is_frr_k8s:  # its sessions are not reported
-        return of_node_values.IGNORED(node=node, peer=peer.name).rated(Severity.WARNING)
-    found = of_node_values.IGNORED(node=node, peer=peer.name)
-    own = next((one for one in decisions.facts[node].sessions if one.peer == peer.name), None)
-    if own is None or not own.is_up:
-        return found
-    return None if own.my_asn == peer.shown_asn else found.rated(Severity.WARNING)
-
-
 def doubtful_values(decisions: Decisions, node: NodeName, peer: str) -> Iterator[Finding]:
     """Yield warnings on a node's sessions that work with other values than are asked for."""
     if not (decisions.node_bgp.has_node_values and node in decisions.snapshot.nodes):
         return
-    config = decisions.bgp(node)
-    for own in config.peers:
-        found = _ignored_values(decisions, node, own) if peer in {"", own.name} else None
-        if found and found.severity is Severity.WARNING:
-            yield found
-    for fault in config.faults:
+    for fault in decisions.bgp(node).faults:
         if peer in {"", fault.peer.name} and _is_bridged(decisions, node, fault):
             yield of_node_values.KEPT(
                 node=node,

@@ -9,7 +9,7 @@ from ferrolb.decisions.config import (
     reported_errors,
 )
 from ferrolb.diagnostics.explain import kubectl
-from ferrolb.diagnostics.explain.catalogue import Kind, of_answers, of_bgp, of_node_values
+from ferrolb.diagnostics.explain.catalogue import Kind, of_answers, of_bgp
 from ferrolb.diagnostics.explain.catalogue.entry import names_in
 from ferrolb.diagnostics.explain.configuration import invalid, misplaced, served_by_earlier
 from ferrolb.diagnostics.explain.finding import answer_of, by_nodes, group_by_nodes, not_found
@@ -60,11 +60,11 @@ def explain_peer(examination: Examination, name: str) -> Answer:
         return answer_of(
             of_bgp.PEER_UNUSED(peer=name, ref=ref), snapshot, f"{subject} has no session:"
         )
-    # only the speakers read Secrets; one that ignores the annotations wrongly blames myASN
+    # only the speakers read Secrets
     errors = (
         error
         for node in states
-        if node in decisions.facts and states[node].entry is not of_node_values.IGNORED
+        if node in decisions.facts
         for error in reported_errors(snapshot.state(f"speaker-{node}"), ref)
     )
     if found := earlier or invalid(decisions, errors, PEER_KIND):

@@ -160,10 +160,7 @@ def _unknown_values(before: Decisions, after: Decisions) -> Iterator[str]:
     sessions = node_sessions(before, after)
     if nodes := {node for node, peer in sessions if peer.source_from and not peer.source_address}:
         yield f"which address {SOURCE_FROM} finds on {name_some(sorted(nodes))}"
-    is_metallb = before.snapshot.installation.is_metallb
-    if nodes := {
-        node for node, _ in sessions if is_metallb or before.peers.ignores_node_values(node)
-    }:
+    if before.snapshot.installation.is_metallb and (nodes := {node for node, _ in sessions}):
         yield (
             f"the sessions of {name_some(sorted(nodes))} until their speakers are replaced: those "
             f"ignore {ASN_FROM_LABEL} and {SOURCE_FROM}"

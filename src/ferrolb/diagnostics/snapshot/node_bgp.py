@@ -156,7 +156,7 @@ class NodeBgp:
             return None
         if PEER_VALUES in facts.features:
             return facts.interface_addresses
-        # an older speaker reports no interfaces, which only a CIDR outside of VRFs can do without
+        # an archive of 0.12 has no interfaces, which only a CIDR outside of VRFs can do without
         asking = [peer for peer in config.peers if peer.source_from]
         if not facts.addresses or any(
             isinstance(one.source_from, str) or one.vrf for one in asking

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ferrolb.decisions.config import PEER_VALUES
-
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -54,10 +52,6 @@ class Peers:
             return str(source) in facts.addresses
         owners = [name for name, own in self._snapshot.node_addresses.items() if source in own]
         return node in owners if owners else None
-
-    def ignores_node_values(self, node: NodeName) -> bool:
-        """Return whether a node's speaker is from before the BGPPeers' annotations."""
-        return node in self._facts and PEER_VALUES not in self._facts[node].features
 
     def state_of(self, node: NodeName, peer: BgpPeer) -> SessionState:
         """Return the state of a node's session."""

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ferrolb.model import InterfaceRule, IPAddress, IPNetwork
 
 _RETURNING: Final = 1
-_SAW_PROTOCOL: Final = {0: 2, 1: 4}
+_SEES_PLAIN_SPEAKER: Final = 2
 _SHUTTING_DOWN: Final = 8
 
 
@@ -89,8 +89,8 @@ class Facts:
     """An interface's link has come back up, and no host has answered through it since."""
     is_shutting_down: bool = False
     """The speaker is leaving, and the kubelet has stopped before it."""
-    oldest_protocol: int = len(_SAW_PROTOCOL)
-    """The lowest protocol of a speaker in the gossip, or of one that may only be restarting."""
+    sees_plain_speaker: bool = False
+    """A speaker that keeps no records is in the gossip, or may only be restarting."""
     metadata: bytes = b""
     """The speaker's complete gossip metadata, used to elect the owners of layer-2 addresses.
 
@@ -104,7 +104,7 @@ def encode_facts(facts: Facts) -> bytes:
     """Encode a node's interfaces and failover state for sending to other speakers."""
     writer = Writer()
     flags = facts.is_returning * _RETURNING | facts.is_shutting_down * _SHUTTING_DOWN
-    writer.u8(flags | _SAW_PROTOCOL.get(facts.oldest_protocol, 0))
+    writer.u8(flags | facts.sees_plain_speaker * _SEES_PLAIN_SPEAKER)
     writer.u16(len(facts.interfaces))
     for interface in facts.interfaces:
         write_name(interface.name, writer)
@@ -129,14 +129,13 @@ def decode_facts(data: bytes) -> Facts:
     """
     reader = Reader(data)
     flags = reader.u8()
-    seen = (protocol for protocol, flag in _SAW_PROTOCOL.items() if flags & flag)
     return Facts(
         interfaces=tuple(_read_interface(reader) for _ in range(reader.u16())),
         metadata=reader.take(reader.u32()),
         macs=frozenset(MacAddress(reader.take(6)) for _ in range(reader.u16())),
         is_returning=bool(flags & _RETURNING),
         is_shutting_down=bool(flags & _SHUTTING_DOWN),
-        oldest_protocol=min(seen, default=len(_SAW_PROTOCOL)),
+        sees_plain_speaker=bool(flags & _SEES_PLAIN_SPEAKER),
     )
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.election import PREVIOUS_RELEASE
 from ferrolb.speaker.options import DEFAULT_FAILOVER_TIMES
 
 if TYPE_CHECKING:
@@ -40,14 +39,7 @@ class FailoverTime:
         """Set why a move would break this node's connections; empty if it would not."""
         if risk != self._risk:
             self._risk = risk
-            self._put_in_force(self.times.long_s if risk else self.times.short_s)
-
-    def on_leaving(self) -> None:
-        """Shorten the time for the speakers that would not do so at this one's end."""
-        if PREVIOUS_RELEASE.reads_one_failover_time:
-            self._put_in_force(self.times.short_s)
-
-    def _put_in_force(self, seconds: float) -> None:
-        self._interfaces.set_failover_time(seconds)
-        if self._members is not None:
-            self._members.metadata.publish_failover_time(seconds)
+            seconds = self.times.long_s if risk else self.times.short_s
+            self._interfaces.set_failover_time(seconds)
+            if self._members is not None:
+                self._members.metadata.publish_failover_time(seconds)

@@ -23,7 +23,7 @@ def test_the_previous_release_rises_with_the_first_change_after_a_release():
 
 @pytest.mark.parametrize("protocol", [PROTOCOL, 0])
 def test_its_speakers_get_the_flags_that_they_read_and_ours_need_none(protocol):
-    flags = {b"+drain", b"+lanes", b"+place", b"+report", b"+serve"}
+    flags = {b"+flows"}
     metadata = with_report(MARK, Report(protocol=protocol, is_starting=True), sessions=["a"])
     assert flags <= set(metadata.split())
     without = b" ".join(word for word in metadata.split() if word not in flags)

@@ -7,7 +7,7 @@ import pytest
 from ferrolb.decisions.election import (
     MARK,
     Findings,
-    OldestProtocol,
+    PlainSpeakers,
     ProbeResults,
     Report,
     SegmentHost,
@@ -89,9 +89,8 @@ def test_findings_count_only_if_all_speakers_elect_by_them(all_know, named):
     assert set(fitness.faults) == fitness.unproven == named
 
 
-@pytest.mark.parametrize("older", [0, 1])
-def test_an_older_speaker_counts_for_the_restart_grace_after_it_has_left(older):
-    oldest = OldestProtocol(grace_s=60)
-    for now, protocols in (0, [older, 6]), (100, [6]), (130, [6]):
-        oldest.on_members(protocols, now=now)
-    assert [oldest.at(now) for now in (159.9, 160)] == [older, 2]
+def test_a_plain_speaker_counts_for_the_restart_grace_after_it_has_left():
+    plain = PlainSpeakers(grace_s=60)
+    for now, protocols in (0, [0, 6]), (100, [6]), (130, [6]):
+        plain.on_members(protocols, now=now)
+    assert plain.until == 160

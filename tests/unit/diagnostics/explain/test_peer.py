@@ -72,23 +72,3 @@ def test_a_refused_hold_time_leads_to_the_field(explain):
 
 def test_an_unreached_router_may_need_the_listen_port(explain):
     assert "--bgp-listen-port" in explain(peer_object(), DOWN | {"failure": "notReached"}).text
-
-
-@pytest.mark.parametrize("sessions", [[], [DOWN], [UP]])
-def test_an_older_speaker_is_to_be_upgraded_and_my_asn_left_alone(run, sessions):
-    said = field_condition(parse_routing(peer_object(myASN=0)).errors)
-    written = {"type": said.type, "status": "False", "reason": said.reason, "message": said.message}
-    states = [facts(node, sessions=sessions) for node in ("n1", "n2")]
-    for state in states if not sessions else ():
-        state["status"]["conditions"].append(written)
-    peer = peer_object(myASN=0)
-    peer["metadata"]["annotations"] = {"ferrolb.io/my-asn-from-label": "asn"}
-    labelled = [
-        one | {"metadata": one["metadata"] | {"labels": {"asn": "65009"}}}
-        if one["kind"] == "Node"
-        else one
-        for one in OURS
-    ]
-    output = run([*labelled, bgp_ad(), peer, *states], "explain", "peer", "router")
-    assert (output.status, "speaker is too old" in output.first) == (1, True), output.text
-    assert "myASN" not in output.text

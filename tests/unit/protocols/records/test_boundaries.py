@@ -82,8 +82,7 @@ def test_the_format_of_an_entry(entry, kind, fields):
     [
         ({}, 0),
         ({"is_returning": True}, 1),
-        ({"oldest_protocol": 0}, 2),
-        ({"oldest_protocol": 1}, 4),
+        ({"sees_plain_speaker": True}, 2),
         ({"is_shutting_down": True}, 8),
     ],
 )

@@ -29,19 +29,6 @@ KEPT = MISSING.variant(
     severity=Severity.WARNING,
 )
 
-IGNORED = Entry(
-    "nodeValuesIgnored",
-    Severity.ERROR,
-    (Kind.NODE, Kind.PEER),
-    "the speaker is too old for the annotations of BGPPeer {peer:q}, so it uses only the spec",
-    ("finish the upgrade of the speakers",),
-    meaning=(
-        f"Speakers up to 0.12 ignore `{ASN_FROM_LABEL}` and `{SOURCE_FROM}`. If the session is up "
-        "anyway, this is a warning."
-    ),
-    remedy="Upgrade the speakers.",
-)
-
 _OWN_AS: Final = (
     f"if each node has its own AS, put that into a label of each Node, and then set the annotation "
     f"{ASN_FROM_LABEL} to the label's key"

@@ -14,7 +14,7 @@ from tests.fakes.memory_router import LINK_LOCAL, RoutedLoop, Router
 from tests.programs import manifests, objects, sights
 
 from ferrolb.controller import ControllerOptions, run_controller
-from ferrolb.decisions.failover import FailoverTimes
+from ferrolb.decisions.liveness import FailoverTimes
 from ferrolb.speaker import GossipOptions, SpeakerOptions, run_speaker
 
 AT_ONCE_S = 0.2

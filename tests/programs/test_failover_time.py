@@ -25,7 +25,7 @@ from tests.programs.objects import (
 from tests.programs.places import announcers, led_to
 from tests.support.frames import question_of_client
 
-from ferrolb.decisions.failover import FailoverTimes
+from ferrolb.decisions.liveness import FailoverTimes
 from ferrolb.platform import clock
 
 THREE = node("n3") | pods(*NODES)

@@ -17,7 +17,7 @@ from tests.support.ownership_world import ping_interval_s, started, time_to_move
 from tests.support.repetitions import amount
 
 from ferrolb.decisions.election import MARK, PROTOCOL, Report, with_report
-from ferrolb.decisions.failover.speakers import _position
+from ferrolb.decisions.liveness.speakers import _position
 
 
 def tell_time(node, seconds):

@@ -10,7 +10,8 @@ from tests.support.ownership_world import ANNOTATIONS, Network, Setup, World
 from tests.support.repetitions import variants
 
 from ferrolb.decisions.election import Rules
-from ferrolb.decisions.failover import owner_macs, speakers, takeovers, watch
+from ferrolb.decisions.failover import owner_macs, takeovers
+from ferrolb.decisions.liveness import EchoMonitor, Reachability, speakers
 from ferrolb.protocols.arp_ndp import ArpBudget
 from ferrolb.protocols.records import Replica
 
@@ -92,9 +93,9 @@ def a_suspected_speaker_is_a_dead_node(patch):
 
 def a_few_misses_are_a_death(patch):
     def judge(_monitor, _node, watched):
-        return watch.Health(3 * (watched.misses >= 10))
+        return Reachability(3 * (watched.misses >= 10))
 
-    patch.setattr(watch.EchoMonitor, "_judge", judge)
+    patch.setattr(EchoMonitor, "_judge", judge)
 
 
 def only_frames_tell_of_a_new_owner(patch):

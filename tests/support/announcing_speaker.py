@@ -9,7 +9,8 @@ from tests.fakes.event_recorder import FakeRecorder
 from tests.support.frames import mac_of
 
 from ferrolb.decisions.announce import Sharers, View
-from ferrolb.decisions.failover import Decide, Ownership, Speaker, Withdraw
+from ferrolb.decisions.failover import Decide, Ownership, Withdraw
+from ferrolb.decisions.liveness import Speaker
 from ferrolb.model import (
     AddressEntry,
     L2Advertisement,

@@ -27,9 +27,9 @@ from tests.support.ownership.process import Process
 from ferrolb.decisions.announce import Sharers, addresses_of
 from ferrolb.decisions.announce.parts import keyed_parts
 from ferrolb.decisions.election import PROTOCOL, Rules, elect
-from ferrolb.decisions.failover import Speaker
 from ferrolb.decisions.failover.announcement import Announcement
 from ferrolb.decisions.failover.states import TRANSITIONS
+from ferrolb.decisions.liveness import Speaker
 from ferrolb.model import FailedInterface
 from ferrolb.protocols.records import Facts
 from ferrolb.protocols.records.channel import Channel

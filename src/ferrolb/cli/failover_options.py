@@ -18,7 +18,7 @@ def parse_failover_time(
     if text is None:
         return None
     from ferrolb.decisions.config import SECOND, parse_duration
-    from ferrolb.decisions.failover import MAX_FAILOVER_S, PHYSICAL_FAILOVER_S
+    from ferrolb.decisions.liveness import MAX_FAILOVER_S, PHYSICAL_FAILOVER_S
 
     text = text.strip()
     nanoseconds = parse_duration(f"{text}s" if text[-1:].isdigit() else text)

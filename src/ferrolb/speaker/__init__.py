@@ -10,7 +10,7 @@ Is another node alive?
 
 - `protocols.gossip.prober`: does a speaker answer? If not, all suspect it, and its grace begins.
 - `protocols.gossip.lifelines`: has it crashed? The same follows, at once.
-- `decisions.failover.watch`: does an owner's kernel answer pings, or at least on the gossip port?
+- `decisions.liveness.echoes`: does an owner's kernel answer pings, or at least on the gossip port?
   If not, two speakers report it, and the successor takes over. With `--drop-dead-endpoints`,
   every node is watched.
 - `decisions.failover.speaker_pings`: does a speaker run that the gossip misses? Then the

@@ -7,7 +7,7 @@ from contextlib import closing
 from ipaddress import IPv6Address
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.failover import Witness
+from ferrolb.decisions.liveness import Witness
 from ferrolb.platform import clock
 from ferrolb.platform.net import Echoes, is_listening
 

@@ -60,7 +60,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from ferrolb.decisions.announce import Occupied
-    from ferrolb.decisions.failover import Speaker
+    from ferrolb.decisions.liveness import Speaker
     from ferrolb.model import IPAddress, MacAddress, NodeName
 
 EXPIRY_S: Final = 2.0

@@ -9,7 +9,7 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.election import PROTOCOL
-from ferrolb.decisions.failover import Speaker
+from ferrolb.decisions.liveness import Speaker
 from ferrolb.model import NodeName
 from ferrolb.platform.clock import now
 from ferrolb.platform.net import GossipBindError, GossipDriver, aes_gcm

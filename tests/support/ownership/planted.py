@@ -10,11 +10,10 @@ from tests.support.ownership.stored import read
 from ferrolb.decisions.failover import Ownership, as_successor, rules, turns
 from ferrolb.decisions.failover.batches import Batches
 from ferrolb.decisions.failover.claimant_search import ClaimantSearch
-from ferrolb.decisions.failover.dependencies import EchoTarget
 from ferrolb.decisions.failover.groups import Groups
 from ferrolb.decisions.failover.inbox import Inbox
 from ferrolb.decisions.failover.states import Owning
-from ferrolb.decisions.failover.watch import EchoMonitor
+from ferrolb.decisions.liveness import EchoMonitor, EchoTarget
 from ferrolb.protocols.arp_ndp import Announcer
 from ferrolb.protocols.records import Consent, Replica, Withdrawn
 from ferrolb.protocols.records.channel import Channel

@@ -7,7 +7,7 @@ from ipaddress import ip_network
 from tests.programs import objects
 from tests.support.weeks.story import Trait, Way
 
-from ferrolb.decisions.failover import FailoverTimes
+from ferrolb.decisions.liveness import FailoverTimes
 
 NODES_SEGMENT = "eth0"
 """Has the gossip, the API server and the BGP router."""

@@ -8,7 +8,8 @@ from typing import NamedTuple
 from tests.support.weeks.outcome import Fault
 
 from ferrolb.decisions.announce import Advertise, election, sharers
-from ferrolb.decisions.failover import FailoverTimes, Ownership
+from ferrolb.decisions.failover import Ownership
+from ferrolb.decisions.liveness import FailoverTimes
 from ferrolb.platform import clock
 from ferrolb.protocols.arp_ndp import Announcer
 from ferrolb.speaker.members.metadata import GossipMetadata

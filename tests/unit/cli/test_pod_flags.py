@@ -5,7 +5,7 @@ import pytest
 from ferrolb.cli import vip
 from ferrolb.cli.pod_flags import PodFlags
 from ferrolb.cli.speaker import _options_in_pod, command
-from ferrolb.decisions.failover import Firmware
+from ferrolb.decisions.liveness import Firmware
 from ferrolb.platform.runtime import PodSettings, hypervisor
 
 GOSSIP = ("--namespace=lb", "--node-name=n1", "--ml-bindaddr=10.0.0.1", "--ml-labels=a=b")

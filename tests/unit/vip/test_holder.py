@@ -4,7 +4,7 @@ from ipaddress import ip_address, ip_interface
 from random import Random
 
 from ferrolb.decisions.election import PROTOCOL
-from ferrolb.decisions.failover import Speaker
+from ferrolb.decisions.liveness import Speaker
 from ferrolb.protocols.records import NodeInterface
 from ferrolb.vip.holder import Holder
 

@@ -146,7 +146,7 @@ class Batches:
     ) -> Iterator[tuple[ServiceKey, Announce]]:
         """Give the next members the state of `leader`, which has just replaced the owner."""
         ctx = self._ctx
-        skips = len(ctx.evidence.silent - {batch.failure.owner})
+        skips = len(ctx.liveness.silent - {batch.failure.owner})
         for member in islice(filter(self._is_unchanged, batch.members.values()), PIECE):
             group = ctx.groups.of(member)
             in_batch = (each for each in group.announcements if each.key in batch.members)
@@ -173,13 +173,13 @@ class Batches:
         if owner not in ctx.owners:  # its death may be forgotten, and would pass for a restart
             return None
         facts = ctx.replica.facts.get(owner)
-        if facts is None or not ctx.evidence.verdict(owner, now=ctx.now).needs_successor(ctx.now):
+        if facts is None or not ctx.liveness.status(owner, now=ctx.now).needs_successor(ctx.now):
             return None
-        if ctx.evidence.fails_probes(owner):  # each address decides whether it is pinned
+        if ctx.liveness.fails_probes(owner):  # each address decides whether it is pinned
             return None
         interfaces = (*ctx.own_interfaces.by_name.values(), *facts.interfaces)
         subnets = dict.fromkeys(own.network for each in interfaces for own in each.addresses)
-        return _Failure(owner, ctx.evidence.candidates(without=owner, now=ctx.now), tuple(subnets))
+        return _Failure(owner, ctx.liveness.candidates(without=owner, now=ctx.now), tuple(subnets))
 
     def _likeness_of(self, announcement: Announcement, failure: _Failure) -> _Likeness | None:
         forecast = announcement.forecast

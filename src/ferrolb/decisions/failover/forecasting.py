@@ -35,13 +35,13 @@ def forecast_of(
     if ev.successors is None:
         return _from_ranking(ctx, ev, record, election) if isinstance(state, Standby) else None
     # Without its own pings, a stand-in may doubt a living node for any length of time.
-    may_doubt_for_long = announcement.stand_in and not ctx.evidence.is_pinged(record.node)
+    may_doubt_for_long = announcement.stand_in and not ctx.liveness.is_pinged(record.node)
     if ev.is_held_back or may_doubt_for_long:
         return None
     return Forecast(
         record,
         ev.successors,
-        ctx.evidence.candidates(without=record.node, now=ev.now),
+        ctx.liveness.candidates(without=record.node, now=ev.now),
         is_by_hash=False,
         is_eligible=ctx.node in election.verdict.order,
         pool=election.pool,
@@ -69,7 +69,7 @@ def _from_ranking(
     return Forecast(
         record,
         tuple(line),
-        ctx.evidence.present,
+        ctx.liveness.present,
         is_by_hash=True,
         is_eligible=ctx.node in ranking.order,
         pool=election.pool,

@@ -15,13 +15,13 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.failover.dependencies import ProbeTarget
-from ferrolb.decisions.failover.witnesses import Witness, Witnesses
+from ferrolb.decisions.liveness import Witness, Witnesses
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Set
 
-    from ferrolb.decisions.failover.dependencies import EchoTarget
     from ferrolb.decisions.failover.prober import Prober
+    from ferrolb.decisions.liveness import EchoTarget
     from ferrolb.model import IPAddress
     from ferrolb.protocols.records import NodeInterface
 

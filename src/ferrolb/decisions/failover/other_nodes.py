@@ -9,13 +9,8 @@ from ferrolb.decisions.failover.actions import (
     NodeSilent,
 )
 from ferrolb.decisions.failover.cluster import NEIGHBOURS
-from ferrolb.decisions.failover.dependencies import (
-    EchoTarget,
-    GossipPort,
-    Owner,
-    Takeover,
-)
-from ferrolb.decisions.failover.watch import EchoMonitor, Health
+from ferrolb.decisions.failover.dependencies import GossipPort, Owner, Takeover
+from ferrolb.decisions.liveness import EchoMonitor, EchoTarget, Reachability
 from ferrolb.protocols.records import (
     Reached,
     Silent,
@@ -23,9 +18,8 @@ from ferrolb.protocols.records import (
 )
 
 if TYPE_CHECKING:
-    from ferrolb.decisions.failover.actions import Echo
     from ferrolb.decisions.failover.context import Context
-    from ferrolb.decisions.failover.speakers import Speakers
+    from ferrolb.decisions.liveness import Echo, Speakers
     from ferrolb.model import IPAddress, NodeName
 
 
@@ -210,7 +204,7 @@ class OtherNodes:
         for name in sorted(changed):
             if name in watch.silent:
                 self._pending.add(NodeSilent(name, watch.silent_since(name)))
-            is_doubted = watch.health(EchoTarget(name)) is not Health.ANSWERING
+            is_doubted = watch.health(EchoTarget(name)) is not Reachability.REACHABLE
             self._speakers.on_doubted(name, is_doubted=is_doubted, now=now)
             if is_doubted:
                 channel.retract(Reached(name))

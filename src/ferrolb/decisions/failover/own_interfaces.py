@@ -19,8 +19,9 @@ from ferrolb.protocols.records import answering_interfaces
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from ferrolb.decisions.failover.dependencies import EchoTarget, ProbeTarget
+    from ferrolb.decisions.failover.dependencies import ProbeTarget
     from ferrolb.decisions.failover.known_hosts import KnownHosts
+    from ferrolb.decisions.liveness import EchoTarget
     from ferrolb.model import InterfaceRule, IPAddress, MacAddress
     from ferrolb.protocols.records import NodeInterface
 

@@ -12,25 +12,25 @@ from ferrolb.decisions.failover.cluster import NEIGHBOURS
 from ferrolb.decisions.failover.dependencies import (
     ProbeTarget,
 )
-from ferrolb.decisions.failover.evidence import Presence
 from ferrolb.decisions.failover.states import (
     PeerAnnouncement,
 )
 from ferrolb.decisions.failover.steps import (
     probe_of,
 )
+from ferrolb.decisions.liveness import SpeakerState
 
 if TYPE_CHECKING:
     from ferrolb.decisions.announce import Judgement
     from ferrolb.decisions.failover.context import Context
     from ferrolb.decisions.failover.evaluation import Evaluation
-    from ferrolb.decisions.failover.evidence import Assessment
+    from ferrolb.decisions.liveness import NodeStatus
     from ferrolb.model import IPAddress, MacAddress, NodeName
     from ferrolb.protocols.records import NodeInterface, Record
 
 
 def stand_in_for(
-    ctx: Context, ev: Evaluation, record: Record, election: Judgement, verdict: Assessment
+    ctx: Context, ev: Evaluation, record: Record, election: Judgement, verdict: NodeStatus
 ) -> StandIn | None:
     """Return how to answer with the owner's MAC address while its speaker does not.
 
@@ -78,7 +78,7 @@ def locate(ctx: Context, ev: Evaluation, owner: NodeName, interfaces: list[NodeI
 
 
 def seek_new_owner(
-    ctx: Context, ev: Evaluation, verdict: Assessment, interfaces: list[NodeInterface]
+    ctx: Context, ev: Evaluation, verdict: NodeStatus, interfaces: list[NodeInterface]
 ) -> bool:
     """Probe whether another missing speaker has the address by now; return whether to wait.
 
@@ -105,12 +105,12 @@ def seek_new_owner(
 def veto_probes(
     ctx: Context,
     ev: Evaluation,
-    verdict: Assessment,
+    verdict: NodeStatus,
     segments: list[tuple[NodeInterface, NodeInterface]],
 ) -> list[ProbeTarget]:
     """Return the probes whose reply would forbid a takeover."""
     vetoes = []
-    if verdict.has_veto and verdict.speaker is not Presence.LEAVING:
+    if verdict.has_veto and verdict.speaker is not SpeakerState.LEAVING:
         if segments:
             vetoes = [ProbeTarget(own.name, other.mac) for own, other in segments]
         elif claim := ctx.claims.get(verdict.node):

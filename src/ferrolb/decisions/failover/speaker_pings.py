@@ -10,8 +10,8 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover.dependencies import BusyPing, SpeakerPing
-from ferrolb.decisions.failover.speakers import PAUSE_S
 from ferrolb.decisions.failover.turns import TURN_S
+from ferrolb.decisions.liveness import PAUSE_S
 from ferrolb.model.deadlines import DueQueue
 from ferrolb.protocols.records import Ping
 

@@ -22,18 +22,17 @@ from itertools import chain, islice
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.failover.dependencies import EchoTarget, ProbeTarget, Takeover
-from ferrolb.decisions.failover.watch import Health
+from ferrolb.decisions.failover.dependencies import ProbeTarget, Takeover
+from ferrolb.decisions.liveness import EchoTarget, Reachability
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ferrolb.decisions.failover.cluster import Cluster
     from ferrolb.decisions.failover.evaluation import Evaluation
-    from ferrolb.decisions.failover.evidence import Evidence
     from ferrolb.decisions.failover.known_hosts import KnownHosts
     from ferrolb.decisions.failover.prober import Prober
-    from ferrolb.decisions.failover.watch import EchoMonitor
+    from ferrolb.decisions.liveness import EchoMonitor, Liveness
     from ferrolb.model import NodeName
     from ferrolb.protocols.records import NodeInterface
 
@@ -108,13 +107,13 @@ class Takeovers:
         *,
         cluster: Cluster,
         hosts: KnownHosts,
-        evidence: Evidence,
+        liveness: Liveness,
         watch: EchoMonitor,
         prober: Prober,
     ) -> None:
         self._node = node
         self._cluster = cluster
-        self._evidence = evidence
+        self._liveness = liveness
         self._hosts = hosts
         self._watch = watch
         self._prober = prober
@@ -173,7 +172,7 @@ class Takeovers:
             vetoes: the probes whose reply forbids the takeover.
         """
         if owner not in self._checks:
-            self._checks[owner] = _Checks(ev.now, knows_others=self._evidence.has_lost_all(owner))
+            self._checks[owner] = _Checks(ev.now, knows_others=self._liveness.has_lost_all(owner))
         ev.dependencies.append(Takeover(owner))
         vetoes = [replace(veto, since=None) for veto in vetoes]
         if ended := self._ended_vetoes(self._checks[owner], vetoes):
@@ -244,14 +243,14 @@ class Takeovers:
     ) -> None:
         """Probe gateways and clients, and ping other nodes, to show that this one is connected."""
         checks = self._checks[owner]
-        evidence = self._evidence
+        liveness = self._liveness
         both = {self._node, owner}
         names = [interface.name for interface in interfaces]
         inquiry = self._hosts.ask_any(interfaces, since=checks.since)
         if inquiry.is_answered:
             self._on_witness(owner, ev.now)
             return
-        others = evidence.working() - both
+        others = liveness.working() - both
         candidates: Iterable[EchoTarget]
         if is_segment_alone:
             candidates = chain.from_iterable(map(self._cluster.neighbours, interfaces))
@@ -259,7 +258,7 @@ class Takeovers:
         else:
             candidates = map(EchoTarget, sorted(others))
             # These nodes may be shutting down, so only an answer means something.
-            unsure = set(evidence.restarting(now=ev.now)) - both
+            unsure = set(liveness.restarting(now=ev.now)) - both
         working = (target for target in candidates if target.node in others)
         pinged = list(islice(working, WITNESSES))
         ev.dependencies += inquiry.probes
@@ -273,10 +272,10 @@ class Takeovers:
 
         has_asked = bool(inquiry.probes or pinged)
         has_gateway = any(name in self._hosts.gateways for name in names)
-        may_answer = inquiry.is_pending or Health.ANSWERING in map(self._watch.health, pinged)
+        may_answer = inquiry.is_pending or Reachability.REACHABLE in map(self._watch.health, pinged)
         checks.may_be_answered = may_answer
-        dead = evidence.silent - unsure
-        lost = (dead | evidence.unheard(now=ev.now)) - both
+        dead = liveness.silent - unsure
+        lost = (dead | liveness.unheard(now=ev.now)) - both
         if not (is_segment_alone and has_asked):
             checks.counts_any_echo = True
         if (has_asked or lost) and not may_answer:

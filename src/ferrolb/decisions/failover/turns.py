@@ -76,7 +76,7 @@ def await_turn(
         return True
     last_active_at = max(ctx.took_at.get(name, -inf) for name in ahead)
     owner = None if ev.group.record is None else ev.group.record.node
-    began = max(since + extra_s, last_active_at, ctx.evidence.last_death_at(besides=owner))
+    began = max(since + extra_s, last_active_at, ctx.liveness.last_death_at(besides=owner))
     if busy_s:
         ev.dependencies += map(BusyPing, ahead)
         last_heard_at = max(ctx.heard_at.get(name, -inf) for name in ahead)

@@ -6,7 +6,7 @@ from math import ceil
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.election import read_report
-from ferrolb.decisions.failover import VIRTUAL_FAILOVER_S
+from ferrolb.decisions.liveness import VIRTUAL_FAILOVER_S
 from ferrolb.diagnostics.explain.catalogue import of_failover
 from ferrolb.diagnostics.explain.finding import time_of
 from ferrolb.diagnostics.explain.remedy import Remedy

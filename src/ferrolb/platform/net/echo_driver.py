@@ -14,7 +14,8 @@ from ferrolb.platform.net.ports import is_listening
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ferrolb.decisions.failover import Echo, Ownership
+    from ferrolb.decisions.failover import Ownership
+    from ferrolb.decisions.liveness import Echo
     from ferrolb.model import IPAddress, NodeName
 
 MAX_UNANSWERED: Final = 1024

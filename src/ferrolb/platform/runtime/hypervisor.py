@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.failover import PHYSICAL_FAILOVER_S, VIRTUAL_FAILOVER_S, Firmware
+from ferrolb.decisions.liveness import PHYSICAL_FAILOVER_S, VIRTUAL_FAILOVER_S, Firmware
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

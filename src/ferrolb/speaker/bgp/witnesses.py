@@ -5,7 +5,7 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.failover import RouterContact, Witness
+from ferrolb.decisions.liveness import RouterContact, Witness
 from ferrolb.platform import clock
 
 if TYPE_CHECKING:

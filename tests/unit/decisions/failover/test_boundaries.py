@@ -13,7 +13,7 @@ from ferrolb.decisions.failover.own_interfaces import OwnInterfaces
 from ferrolb.decisions.failover.plan import Placed, Plan
 from ferrolb.decisions.failover.prober import Prober
 from ferrolb.decisions.failover.requests import ClientRequest, Requests
-from ferrolb.decisions.failover.speakers import Speaker, Speakers
+from ferrolb.decisions.liveness import Speaker, Speakers
 from ferrolb.protocols.arp_ndp import ArpBudget
 from ferrolb.protocols.records import NodeInterface
 

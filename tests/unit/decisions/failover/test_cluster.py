@@ -7,7 +7,7 @@ from tests.support.frames import mac_of
 
 from ferrolb.decisions.election import PROTOCOL
 from ferrolb.decisions.failover.cluster import Cluster
-from ferrolb.decisions.failover.speakers import Speaker, Speakers
+from ferrolb.decisions.liveness import Speaker, Speakers
 from ferrolb.model import InterfaceRule
 from ferrolb.protocols.records import Facts, NodeInterface
 

@@ -6,7 +6,8 @@ from tests.support.ownership_world import Network, started, time_to_move
 
 from ferrolb.decisions.announce import Announce
 from ferrolb.decisions.election import PROTOCOL
-from ferrolb.decisions.failover import Echo, NodeSilent, Probe
+from ferrolb.decisions.failover import NodeSilent, Probe
+from ferrolb.decisions.liveness import Echo
 
 
 @pytest.mark.rule("L1", "C-22")

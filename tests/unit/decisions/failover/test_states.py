@@ -8,7 +8,7 @@ from tests.support.ownership_world import Setup, World
 from ferrolb.decisions.election import PROTOCOL, elect
 from ferrolb.decisions.failover import states
 from ferrolb.decisions.failover.losses import lost_speakers
-from ferrolb.decisions.failover.speakers import Speaker
+from ferrolb.decisions.liveness import Speaker
 
 REQUEST = states.HandoverRequest("n2", ask=None, at=0)
 RIVAL = states.PeerAnnouncement("n2", "eth0", mac_of(2), at=0)

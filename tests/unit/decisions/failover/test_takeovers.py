@@ -7,14 +7,12 @@ from tests.support.frames import mac_of
 
 from ferrolb.decisions.election import PROTOCOL
 from ferrolb.decisions.failover.cluster import Cluster
-from ferrolb.decisions.failover.dependencies import EchoTarget, ProbeTarget
+from ferrolb.decisions.failover.dependencies import ProbeTarget
 from ferrolb.decisions.failover.evaluation import Evaluation
-from ferrolb.decisions.failover.evidence import Evidence
 from ferrolb.decisions.failover.known_hosts import KnownHosts
 from ferrolb.decisions.failover.prober import Prober
-from ferrolb.decisions.failover.speakers import Speaker, Speakers
 from ferrolb.decisions.failover.takeovers import Finding, Takeovers
-from ferrolb.decisions.failover.watch import EchoMonitor
+from ferrolb.decisions.liveness import EchoMonitor, EchoTarget, Liveness, Speaker, Speakers
 from ferrolb.protocols.arp_ndp import ArpBudget
 from ferrolb.protocols.records import Facts, NodeInterface
 
@@ -41,7 +39,7 @@ class Successor:
             "n1",
             cluster=cluster,
             hosts=KnownHosts(self.prober, neighbours=cluster.neighbours),
-            evidence=Evidence(speakers, watch, facts),
+            liveness=Liveness(speakers, watch, facts),
             watch=watch,
             prober=self.prober,
         )

@@ -6,9 +6,7 @@ from math import inf
 
 import pytest
 
-from ferrolb.decisions.failover.actions import Echo
-from ferrolb.decisions.failover.dependencies import EchoTarget
-from ferrolb.decisions.failover.watch import EchoMonitor, Health
+from ferrolb.decisions.liveness import Echo, EchoMonitor, EchoTarget, Reachability
 
 NODE, CARD = EchoTarget("n2"), EchoTarget("n2", ip_address("10.0.0.2"))
 BEAT_S, RETRY_S = 0.1, 0.006
@@ -43,7 +41,7 @@ class Watcher:
 
     def time_to_death(self):
         self.run(7)
-        return dict(self.changes)[Health.SILENT]
+        return dict(self.changes)[Reachability.DEAD]
 
     def report(self, by="n3", for_s=0):
         self.monitor.on_report("n2", by=by, for_s=for_s, now=self.now)
@@ -67,9 +65,9 @@ def test_a_silent_node_is_doubted_then_failing_then_dead_until_it_answers():
     assert pauses[:31] == [BEAT_S, *[RETRY_S] * 29, BEAT_S]
     assert pauses[-1] == BEAT_S
     assert watcher.changes == [
-        (Health.DOUBTED, pytest.approx(DOUBT_S)),
-        (Health.FAILING, soon_after(0.85)),
-        (Health.SILENT, soon_after(1)),
+        (Reachability.SUSPECT, pytest.approx(DOUBT_S)),
+        (Reachability.FAILING, soon_after(0.85)),
+        (Reachability.DEAD, soon_after(1)),
     ]
     assert (watcher.monitor.silent, watcher.monitor.silent_since("n2")) == ({"n2"}, 100)
     assert [watcher.monitor.is_missed_for("n2", seconds) for seconds in (1.8, 2)] == [True, False]
@@ -88,7 +86,7 @@ def test_probes_begin_early_only_beside_another_silent_node(failover_s, is_other
     monitor = EchoMonitor(lambda _: failover_s, now=0)
     monitor.begin(NODE, now=0)
     monitor.begin(other, now=0)
-    while monitor.health(NODE) < Health.FAILING:
+    while monitor.health(NODE) < Reachability.FAILING:
         now = monitor.next_deadline()
         monitor.echoes_to_send(now=now)
         if not is_other_silent:
@@ -113,9 +111,9 @@ def test_a_witness_has_a_dead_node_tested_again(was_cut_off, left_s):
     watcher = Watcher(NODE, failover_s=1)
     watcher.run(2)
     watcher.monitor.recount("n3", was_cut_off=was_cut_off, now=watcher.now)
-    assert watcher.monitor.health(NODE) is Health.SILENT
+    assert watcher.monitor.health(NODE) is Reachability.DEAD
     watcher.monitor.recount("n2", was_cut_off=was_cut_off, now=watcher.now)
-    assert watcher.monitor.health(NODE) is Health.FAILING
+    assert watcher.monitor.health(NODE) is Reachability.FAILING
     assert watcher.time_to_death() == soon_after(left_s)
 
 
@@ -136,7 +134,11 @@ def test_a_filter_is_named_after_30_lost_echoes_and_forgotten_after_15_replies()
 
 @pytest.mark.parametrize(
     ("replies", "reply", "health"),
-    [(14, "echo", Health.ANSWERING), (15, "echo", Health.SILENT), (1, "port", Health.SILENT)],
+    [
+        (14, "echo", Reachability.REACHABLE),
+        (15, "echo", Reachability.DEAD),
+        (1, "port", Reachability.DEAD),
+    ],
 )
 def test_silence_on_a_segment_counts_only_if_no_filter_can_explain_it(replies, reply, health):
     watcher = Watcher(CARD)
@@ -159,19 +161,22 @@ def test_a_report_casts_doubt_on_an_unwatched_node_for_two_seconds():
     watcher = Watcher()
     watcher.report()
     monitor = watcher.monitor
-    assert (monitor.health(NODE), monitor.health(CARD)) == (Health.DOUBTED, Health.ANSWERING)
+    assert (monitor.health(NODE), monitor.health(CARD)) == (
+        Reachability.SUSPECT,
+        Reachability.REACHABLE,
+    )
     assert monitor.is_missed_by_others("n2")
     assert monitor.changed.pop() == NODE
     watcher.report()
     watcher.run(3)
-    assert (watcher.changes, monitor.next_deadline()) == ([(Health.ANSWERING, 2)], inf)
+    assert (watcher.changes, monitor.next_deadline()) == ([(Reachability.REACHABLE, 2)], inf)
 
 
 def test_a_new_watcher_counts_the_reporters_missed_echoes():
     watcher = Watcher(failover_s=1)
     watcher.report()
     watcher.monitor.begin(NODE, now=watcher.now)
-    assert watcher.monitor.health(NODE) is Health.DOUBTED
+    assert watcher.monitor.health(NODE) is Reachability.SUSPECT
     assert watcher.time_to_death() == soon_after(1 - DOUBT_S)
 
 
@@ -203,7 +208,7 @@ def test_a_node_lives_while_another_speaker_reaches_it(is_retracted, trusted_s):
     watcher.run(2)
     monitor = watcher.monitor
     monitor.on_reached("n2", by="n3", now=watcher.now)
-    assert monitor.health(NODE) is monitor.segment_health(CARD) is Health.ANSWERING
+    assert monitor.health(NODE) is monitor.segment_health(CARD) is Reachability.REACHABLE
     assert monitor.without_echo() == ["n2"]
     if is_retracted:
         watcher.report()

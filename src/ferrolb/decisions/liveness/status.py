@@ -8,7 +8,7 @@ A "no" counts only while no other source says "yes" to the same question:
 | Does its speaker run? | the gossip suspects it | a datagram arrives from it |
 | Is it staying up? | its kubelet's port refuses | that port did so before its speaker ended |
 
-`watch` gathers the first, and `speakers` the others. Whether this node is itself connected is the
+`echoes` gathers the first, and `speakers` the others. Whether this node is itself connected is the
 question of `witnesses`.
 """
 
@@ -19,21 +19,20 @@ from enum import Enum, auto
 from math import inf
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.failover.dependencies import EchoTarget
-from ferrolb.decisions.failover.speakers import NO_GRACE
-from ferrolb.decisions.failover.times import REBOOT_S
-from ferrolb.decisions.failover.watch import Health
+from ferrolb.decisions.liveness.echoes import EchoTarget, Reachability
+from ferrolb.decisions.liveness.speakers import NO_GRACE
+from ferrolb.decisions.liveness.times import REBOOT_S
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Set
 
-    from ferrolb.decisions.failover.speakers import Speakers
-    from ferrolb.decisions.failover.watch import EchoMonitor
+    from ferrolb.decisions.liveness.echoes import EchoMonitor
+    from ferrolb.decisions.liveness.speakers import Speakers
     from ferrolb.model import NodeName
     from ferrolb.protocols.records import Facts
 
 
-class Presence(Enum):
+class SpeakerState(Enum):
     """What is known about a node's speaker. Unless it is running, it is *absent*."""
 
     RUNNING = auto()
@@ -46,15 +45,15 @@ class Presence(Enum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Assessment:
+class NodeStatus:
     """Whether a node can keep its addresses, and why not."""
 
     node: NodeName
-    speaker: Presence = Presence.RUNNING
+    speaker: SpeakerState = SpeakerState.RUNNING
     is_member: bool = True
-    kernel: Health = Health.ANSWERING
+    kernel: Reachability = Reachability.REACHABLE
     """Whether the node answers at its gossip address."""
-    health: Health = Health.ANSWERING
+    health: Reachability = Reachability.REACHABLE
     """The worse of `kernel` and the node's health on the segments that were asked about."""
     grace_end: float = inf
     """When the node loses its addresses unless its speaker returns; `NO_GRACE` for at once."""
@@ -65,24 +64,26 @@ class Assessment:
     @property
     def is_absent(self) -> bool:
         """Whether the node has no running speaker."""
-        return self.speaker is not Presence.RUNNING
+        return self.speaker is not SpeakerState.RUNNING
 
     @property
     def has_ended(self) -> bool:
         """Whether the node's speaker is known to have exited."""
-        return self.speaker in (Presence.LEAVING, Presence.ENDED)
+        return self.speaker in (SpeakerState.LEAVING, SpeakerState.ENDED)
 
     @property
     def is_working(self) -> bool:
         """Whether nothing speaks against the node or its speaker."""
-        return not self.is_absent and self.health is Health.ANSWERING and self.grace_end == inf
+        return (
+            not self.is_absent and self.health is Reachability.REACHABLE and self.grace_end == inf
+        )
 
     def needs_successor(self, now: float) -> bool:
         """Return whether the node's kernel is in doubt, or the grace of its speaker is over."""
-        return now >= self.grace_end or self.kernel is not Health.ANSWERING
+        return now >= self.grace_end or self.kernel is not Reachability.REACHABLE
 
 
-class Evidence:
+class Liveness:
     """Judges other nodes. `now` is monotonic seconds."""
 
     def __init__(
@@ -104,7 +105,7 @@ class Evidence:
 
     def expected_back(self, *, now: float) -> dict[NodeName, float]:
         """Return the nodes whose speaker restarts or lacks the API server, and their deadlines."""
-        ends = {name: self.verdict(name, now=now).grace_end for name in self.restarting(now=now)}
+        ends = {name: self.status(name, now=now).grace_end for name in self.restarting(now=now)}
         return {**self._speakers.awaited_until, **ends}
 
     @property
@@ -122,7 +123,7 @@ class Evidence:
     def are_failing_together(self, owner: NodeName, others: Iterable[NodeName]) -> bool:
         """Return whether these nodes fail along with an owner whose probes begin early."""
         healths = (self._watch.health(EchoTarget(node)) for node in (owner, *others))
-        return self._watch.has_long_lead(owner) and min(healths) >= Health.FAILING
+        return self._watch.has_long_lead(owner) and min(healths) >= Reachability.FAILING
 
     def may_reboot_unseen(self, node: NodeName) -> bool:
         """Return whether a node could reboot within its failover time."""
@@ -161,9 +162,9 @@ class Evidence:
         """Return the nodes that have a running speaker, and do not count as dead."""
         return self._speakers.running - self._watch.silent
 
-    def verdict(
+    def status(
         self, node: NodeName, segments: Iterable[EchoTarget] = (), *, now: float
-    ) -> Assessment:
+    ) -> NodeStatus:
         """Return whether a node can keep its addresses.
 
         If its speaker is down, also use the pings on `segments`.
@@ -171,9 +172,9 @@ class Evidence:
         speakers = self._speakers
         kernel = self._watch.health(EchoTarget(node))
         if node in speakers.running:
-            if kernel is Health.ANSWERING:
-                return Assessment(node=node)
-            return Assessment(
+            if kernel is Reachability.REACHABLE:
+                return NodeStatus(node=node)
+            return NodeStatus(
                 node=node, kernel=kernel, health=kernel, reason=_unreachable_reason(node)
             )
         grace_end = speakers.grace_end(node, now=now)
@@ -183,15 +184,15 @@ class Evidence:
             cause = "its kubelet has stopped"
         health = max((kernel, *map(self._watch.segment_health, segments)))
         presence = self._presence(node, now)
-        absence = "is not heard" if presence is Presence.UNHEARD else "has ended"
+        absence = "is not heard" if presence is SpeakerState.UNHEARD else "has ended"
         reason = f"the speaker of {node} {absence}"
-        if kernel is not Health.ANSWERING:
+        if kernel is not Reachability.REACHABLE:
             reason = _unreachable_reason(node)
-        elif health is not Health.ANSWERING:
+        elif health is not Reachability.REACHABLE:
             reason += ", and its node does not answer on the address's segment"
         elif now >= grace_end:
             reason += f", and {cause or 'its restart grace is over'}"
-        return Assessment(
+        return NodeStatus(
             node=node,
             speaker=presence,
             is_member=node in speakers.members,
@@ -202,17 +203,17 @@ class Evidence:
         )
 
     def with_health(
-        self, verdict: Assessment, segments: Iterable[EchoTarget], *, now: float
-    ) -> Assessment:
+        self, verdict: NodeStatus, segments: Iterable[EchoTarget], *, now: float
+    ) -> NodeStatus:
         """Update a verdict with the pings on `segments`, unless the node's grace was cut short."""
         if verdict.grace_end == NO_GRACE:
             return verdict
-        return self.verdict(verdict.node, segments, now=now)
+        return self.status(verdict.node, segments, now=now)
 
-    def _presence(self, node: NodeName, now: float) -> Presence:
+    def _presence(self, node: NodeName, now: float) -> SpeakerState:
         if self._speakers.is_leaving(node, now=now):
-            return Presence.LEAVING
-        return Presence.ENDED if self._speakers.has_ended(node) else Presence.UNHEARD
+            return SpeakerState.LEAVING
+        return SpeakerState.ENDED if self._speakers.has_ended(node) else SpeakerState.UNHEARD
 
 
 def _unreachable_reason(node: NodeName) -> str:

@@ -13,15 +13,13 @@ from enum import Enum, IntEnum, auto
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.failover.actions import Echo
-from ferrolb.decisions.failover.dependencies import EchoTarget
 from ferrolb.model.deadlines import DueQueue, earliest
 from ferrolb.protocols.arp_ndp import WINDOW_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ferrolb.model import NodeName
+    from ferrolb.model import IPAddress, NodeName
 
 BEAT_S: Final = 0.1
 """Seconds until an ICMP echo counts as missed, and the least between two that are answered."""
@@ -69,14 +67,33 @@ STEADY: Final = 15
 """ICMP echoes answered in a row that show a way to be unfiltered; rate limits allow bursts."""
 
 
-class Health(IntEnum):
+@dataclass(frozen=True, slots=True)
+class EchoTarget:
+    """A node to monitor by ICMP echoes, at `address` or else at its gossip or Node address."""
+
+    node: NodeName
+    address: IPAddress | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Echo:
+    """Send an ICMP echo request to a node."""
+
+    node: NodeName
+    address: IPAddress | None
+    """The echo's destination. None: the speaker's gossip address, or else that of its Node."""
+    tests_gossip_port: bool
+    """Whether to ask at the gossip's port too, by ping and by TCP, because echoes get lost."""
+
+
+class Reachability(IntEnum):
     """Whether a node answers ICMP echoes, in four steps from answering to dead."""
 
-    ANSWERING = 0
-    DOUBTED = 1
+    REACHABLE = 0
+    SUSPECT = 1
     FAILING = 2
     """The node has missed ICMP echoes for almost the time after which its addresses move."""
-    SILENT = 3
+    DEAD = 3
 
 
 class _Report(Enum):
@@ -97,7 +114,7 @@ class _Watched:
     """The pause after the latest echo, if that is answered."""
     sent_at: float = -inf
     answered_at: float = -inf
-    health: Health = Health.ANSWERING
+    health: Reachability = Reachability.REACHABLE
     reported_at: float = -inf
     has_echo: bool = False
     """Whether the latest ICMP echo itself was answered."""
@@ -114,7 +131,7 @@ class _Watched:
     @property
     def is_missed(self) -> bool:
         """Whether this speaker gets no replies, even if others do."""
-        return self.health is not Health.ANSWERING or bool(self.reached_by)
+        return self.health is not Reachability.REACHABLE or bool(self.reached_by)
 
     @property
     def lacks_echo(self) -> bool:
@@ -183,9 +200,9 @@ class EchoMonitor:
         """Stop monitoring a node and forget its health, once no speaker relies on that."""
         watched = self._watched[target]
         watched.is_needed = False
-        if self._is_reported(target) and watched.health is Health.ANSWERING:
+        if self._is_reported(target) and watched.health is Reachability.REACHABLE:
             return
-        self._set_health(target, Health.ANSWERING)
+        self._set_health(target, Reachability.REACHABLE)
         del self._watched[target]
         self._due.discard(target)
 
@@ -212,20 +229,20 @@ class EchoMonitor:
         watched = (
             (target.node, each.since)
             for target, each in self._watched.items()
-            if target.address is None and each.health is not Health.ANSWERING
+            if target.address is None and each.health is not Reachability.REACHABLE
         )
         reported = self._reported_since.items()
         return {node: at for node, at in reported if EchoTarget(node) not in self} | dict(watched)
 
-    def health(self, target: EchoTarget) -> Health:
+    def health(self, target: EchoTarget) -> Reachability:
         """Return a node's health, judged by its replies to this speaker's ICMP echoes.
 
-        A node that this speaker does not ping is DOUBTED if another speaker reports it as silent,
-        and otherwise ANSWERING.
+        A node that this speaker does not ping is SUSPECT if another speaker reports it as silent,
+        and otherwise REACHABLE.
         """
         if target in self._watched:
             return self._watched[target].health
-        return Health.DOUBTED if self._is_reported(target) else Health.ANSWERING
+        return Reachability.SUSPECT if self._is_reported(target) else Reachability.REACHABLE
 
     @property
     def has_news(self) -> bool:
@@ -245,14 +262,14 @@ class EchoMonitor:
     def is_missed_for(self, node: NodeName, seconds: float) -> bool:
         """Return whether a node would count as dead if this were its failover time."""
         watched = self._watched.get(EchoTarget(node))
-        if watched is None or watched.health is Health.ANSWERING:
+        if watched is None or watched.health is Reachability.REACHABLE:
             return False
         return watched.misses >= MISSES and watched.sent_at - watched.since >= seconds
 
     def has_long_lead(self, node: NodeName) -> bool:
         """Return whether another node is silent too, and the failover time has room for that."""
         return self.failover_s_of(node) > LONG_LEAD_S and any(
-            target.node != node and watched.health is not Health.ANSWERING
+            target.node != node and watched.health is not Reachability.REACHABLE
             for target, watched in self._watched.items()
         )
 
@@ -268,14 +285,14 @@ class EchoMonitor:
             if target.address is None and watched.lacks_echo
         )
 
-    def segment_health(self, target: EchoTarget) -> Health:
-        """Return a node's health at one of its addresses; ANSWERING if that may be filtered."""
+    def segment_health(self, target: EchoTarget) -> Reachability:
+        """Return a node's health at one of its addresses; REACHABLE if that may be filtered."""
         watched = self._watched.get(target)
         if watched is None or not watched.is_proven:
-            return Health.ANSWERING
+            return Reachability.REACHABLE
         node = self._watched.get(EchoTarget(target.node))
         if node is not None and node.reached_by:
-            return Health.ANSWERING
+            return Reachability.REACHABLE
         return watched.health
 
     def on_reply(self, target: EchoTarget, *, is_echo: bool, now: float) -> None:
@@ -294,7 +311,7 @@ class EchoMonitor:
         else:
             watched.is_proven = True
         watched.reached_by.clear()
-        self._set_health(target, Health.ANSWERING)
+        self._set_health(target, Reachability.REACHABLE)
 
     def on_report(self, node: NodeName, *, by: NodeName, for_s: float, now: float) -> None:
         """Mark a node as possibly dead, and ask it at once, because another speaker misses it.
@@ -323,7 +340,7 @@ class EchoMonitor:
         watched = self._watched.get(EchoTarget(node))
         if watched is not None and watched.misses >= DOUBT_MISSES:
             watched.reached_by[by] = now + 2 * REPORT_S
-            self._set_health(EchoTarget(node), Health.ANSWERING)
+            self._set_health(EchoTarget(node), Reachability.REACHABLE)
 
     def recount(self, node: NodeName, *, was_cut_off: bool, now: float) -> None:
         """Lower a node's count of missed echoes to `DOUBT_MISSES`, and test it again at once.
@@ -336,7 +353,7 @@ class EchoMonitor:
                 watched.misses = DOUBT_MISSES
                 if was_cut_off and now >= watched.since + self.failover_s_of(node):
                     watched.since = now
-                self._set_health(target, min(watched.health, Health.FAILING))
+                self._set_health(target, min(watched.health, Reachability.FAILING))
                 self._due.set(target, now)
 
     def take_reports(self, *, now: float) -> list[NodeName]:
@@ -393,7 +410,7 @@ class EchoMonitor:
     def _contradict_reports(self, node: NodeName, watched: _Watched) -> None:
         """Tell the speakers that miss a node that it answers here: once, and after each doubt."""
         reporters = self._reporters[node]
-        was_doubted = watched.health is not Health.ANSWERING
+        was_doubted = watched.health is not Reachability.REACHABLE
         for speaker, report in reporters.items():
             if was_doubted or report is _Report.UNANSWERED:
                 self.contradictions.append((speaker, node))
@@ -452,26 +469,26 @@ class EchoMonitor:
         is_new = now < self._started_at + self.failover_s_of(node)
         return now - for_s if is_new and now - for_s < self._started_at else now
 
-    def _judge(self, node: NodeName, watched: _Watched) -> Health:
+    def _judge(self, node: NodeName, watched: _Watched) -> Reachability:
         if watched.misses < DOUBT_MISSES or watched.reached_by:
-            return Health.ANSWERING
+            return Reachability.REACHABLE
         remaining_s = self.failover_s_of(node) - (watched.sent_at - watched.since)
         if watched.misses >= MISSES and remaining_s <= 0:
-            return Health.SILENT
+            return Reachability.DEAD
         lead_s = LONG_LEAD_S if self.has_long_lead(node) else LEAD_S
-        return Health.FAILING if remaining_s <= lead_s else Health.DOUBTED
+        return Reachability.FAILING if remaining_s <= lead_s else Reachability.SUSPECT
 
     def _pause_s(self, node: NodeName, watched: _Watched, now: float) -> float:
-        if watched.health is Health.SILENT and now >= watched.since + LONG_SILENCE_S:
+        if watched.health is Reachability.DEAD and now >= watched.since + LONG_SILENCE_S:
             return SLOWEST_BEAT_S
-        if not watched.misses or watched.reached_by or watched.health is Health.SILENT:
+        if not watched.misses or watched.reached_by or watched.health is Reachability.DEAD:
             return BEAT_S
         if watched.misses < MISSES:
             return RETRY_S
         until_failing_s = watched.since + self.failover_s_of(node) - LEAD_S - now
         return min(max(until_failing_s, RETRY_S), BEAT_S)
 
-    def _set_health(self, target: EchoTarget, health: Health) -> None:
+    def _set_health(self, target: EchoTarget, health: Reachability) -> None:
         watched = self._watched[target]
         if health is watched.health:
             return
@@ -479,7 +496,7 @@ class EchoMonitor:
         self.changed.append(target)
         if target.address is not None:
             return
-        if health is Health.SILENT:
+        if health is Reachability.DEAD:
             self.silent.add(target.node)
         else:
             self.silent.discard(target.node)

@@ -6,10 +6,16 @@ from math import inf
 import pytest
 
 from ferrolb.decisions.election import PROTOCOL
-from ferrolb.decisions.failover.dependencies import EchoTarget
-from ferrolb.decisions.failover.evidence import Assessment, Evidence, Presence
-from ferrolb.decisions.failover.speakers import Speaker, Speakers
-from ferrolb.decisions.failover.watch import EchoMonitor, Health
+from ferrolb.decisions.liveness import (
+    EchoMonitor,
+    EchoTarget,
+    Liveness,
+    NodeStatus,
+    Reachability,
+    Speaker,
+    Speakers,
+    SpeakerState,
+)
 from ferrolb.protocols.records import Facts, Stopped
 
 RUNNING = Speaker(PROTOCOL)
@@ -27,7 +33,7 @@ class Observer:
             EchoMonitor(lambda _: 0.3, now=0),
         )
         self.facts = {"n1": Facts(), "n2": Facts()}
-        self.evidence = Evidence(self.speakers, self.watch, self.facts)
+        self.liveness = Liveness(self.speakers, self.watch, self.facts)
         self.see(RUNNING, now=0)
 
     def see(self, speaker, *, now=100, owners=("n2",)):
@@ -36,30 +42,30 @@ class Observer:
         return self
 
     def verdict(self, now=100):
-        return self.evidence.verdict("n2", now=now)
+        return self.liveness.status("n2", now=now)
 
 
 @pytest.mark.parametrize(
     ("speaker", "exit_at", "presence", "kept_s", "reason"),
     [
-        (SUSPECTED, None, Presence.UNHEARD, HANG_S, UNHEARD),
-        (None, None, Presence.UNHEARD, HANG_S, UNHEARD),
-        (None, 98.6, Presence.LEAVING, GRACE_S, ENDED),
-        pytest.param(None, 98.5, Presence.UNHEARD, HANG_S, UNHEARD, id="an earlier process"),
-        (STARTING, None, Presence.ENDED, GRACE_S, ENDED),
+        (SUSPECTED, None, SpeakerState.UNHEARD, HANG_S, UNHEARD),
+        (None, None, SpeakerState.UNHEARD, HANG_S, UNHEARD),
+        (None, 98.6, SpeakerState.LEAVING, GRACE_S, ENDED),
+        pytest.param(None, 98.5, SpeakerState.UNHEARD, HANG_S, UNHEARD, id="an earlier process"),
+        (STARTING, None, SpeakerState.ENDED, GRACE_S, ENDED),
     ],
 )
 def test_the_grace_depends_on_how_a_speaker_went(speaker, exit_at, presence, kept_s, reason):
     n1, end = Observer(), 100 + kept_s
     if exit_at:
         n1.speakers.on_ended("n2", now=exit_at)
-    assert n1.see(speaker).verdict() == Assessment(
+    assert n1.see(speaker).verdict() == NodeStatus(
         node="n2", speaker=presence, is_member=bool(speaker), grace_end=end, reason=reason
     )
-    awaited = n1.evidence.unheard if presence is Presence.UNHEARD else n1.evidence.restarting
+    awaited = n1.liveness.unheard if presence is SpeakerState.UNHEARD else n1.liveness.restarting
     assert (awaited(now=end - 0.01), awaited(now=end)) == ({"n2"}, set())
     assert n1.verdict(end).reason == f"{reason}, and its restart grace is over"
-    assert n1.see(RUNNING, now=end).verdict(end) == Assessment(node="n2")
+    assert n1.see(RUNNING, now=end).verdict(end) == NodeStatus(node="n2")
     assert n1.speakers.next_deadline() == inf
 
 
@@ -67,14 +73,14 @@ def test_an_exit_that_is_noticed_late_gives_the_whole_grace():
     n1 = Observer().see(SUSPECTED)
     n1.speakers.on_ended("n2", now=105)
     n1.speakers.on_heard("n2", now=106)
-    assert n1.verdict(106).speaker is Presence.LEAVING
+    assert n1.verdict(106).speaker is SpeakerState.LEAVING
     assert n1.speakers.take_overdue(now=100 + HANG_S) == []
     assert n1.speakers.next_deadline() == 100 + GRACE_S
 
 
 def test_the_grace_of_a_speaker_that_was_never_seen_begins_with_the_first_question():
     n1 = Observer()
-    assert n1.evidence.verdict("n9", now=7).speaker is Presence.ENDED
+    assert n1.liveness.status("n9", now=7).speaker is SpeakerState.ENDED
     assert n1.speakers.absent_since("n9") == 7
     assert n1.speakers.next_deadline() == n1.speakers.grace_end("n9", now=8) == 7 + GRACE_S
 
@@ -114,7 +120,7 @@ def test_another_speakers_word_ends_the_grace_of_an_absent_one_once(fails_probes
     n1.see(STARTING)
     assert [n1.speakers.on_stopped(report, now=100) for _ in range(2)] == [True, False]
     assert n1.verdict().reason == f"{ENDED}, and {cause}"
-    assert n1.evidence.fails_probes("n2") is fails_probes
+    assert n1.liveness.fails_probes("n2") is fails_probes
 
 
 @pytest.mark.parametrize("said_goodbye", [False, True])
@@ -133,7 +139,11 @@ def test_a_silent_kernel_is_the_reason_whatever_the_speaker_does(speaker):
     n1 = Observer().see(speaker)
     n1.watch.on_report("n2", by="n3", for_s=0, now=100)
     verdict = n1.verdict()
-    assert (verdict.node, verdict.kernel, verdict.health) == ("n2", Health.DOUBTED, Health.DOUBTED)
+    assert (verdict.node, verdict.kernel, verdict.health) == (
+        "n2",
+        Reachability.SUSPECT,
+        Reachability.SUSPECT,
+    )
     assert verdict.reason == "no speaker reaches n2 by ICMP echo or at the gossip's port"
 
 
@@ -143,25 +153,25 @@ def test_a_silent_interface_counts_only_without_a_speaker_that_could_report_it()
     n1.watch.on_reply(card, is_echo=False, now=99)
     while (now := n1.watch.next_deadline()) < 100:
         n1.watch.echoes_to_send(now=now)
-    assert n1.evidence.with_health(n1.verdict(), [card], now=100).is_working
-    verdict = n1.evidence.with_health(n1.see(STARTING).verdict(), [card], now=100)
-    assert (verdict.kernel, verdict.health) == (Health.ANSWERING, Health.SILENT)
+    assert n1.liveness.with_health(n1.verdict(), [card], now=100).is_working
+    verdict = n1.liveness.with_health(n1.see(STARTING).verdict(), [card], now=100)
+    assert (verdict.kernel, verdict.health) == (Reachability.REACHABLE, Reachability.DEAD)
     assert verdict.reason == f"{ENDED}, and its node does not answer on the address's segment"
 
 
 def test_a_node_suspects_itself_if_it_has_lost_two_others_without_a_cause():
     n1 = Observer().see(None)
-    assert not n1.evidence.has_lost_all("n2")
+    assert not n1.liveness.has_lost_all("n2")
     n1.facts["n3"] = Facts()
-    assert n1.evidence.has_lost_all("n2")
-    assert not n1.see(SUSPECTED).evidence.has_lost_all("n2")
+    assert n1.liveness.has_lost_all("n2")
+    assert not n1.see(SUSPECTED).liveness.has_lost_all("n2")
     n1.speakers.on_ended("n2", now=100)
-    assert not n1.see(None).evidence.has_lost_all("n2")
+    assert not n1.see(None).liveness.has_lost_all("n2")
 
 
 @pytest.mark.parametrize(("protocol", "named"), [(PROTOCOL, {"n2"}), (0, set())])
 def test_a_lost_api_server_counts_if_all_speakers_know_the_rule(protocol, named):
-    assert Observer().see(Speaker(protocol, has_api=False)).evidence.without_api == named
+    assert Observer().see(Speaker(protocol, has_api=False)).liveness.without_api == named
 
 
 def test_all_speakers_agree_on_their_turns_for_watching_a_node():

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, override
 
 import msgspec
 
@@ -44,7 +45,7 @@ from ferrolb.model import (
 from ferrolb.platform import kube
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Iterator
 
     from ferrolb.diagnostics.collect.source import Listing, Source
     from ferrolb.diagnostics.snapshot import ProgramPod
@@ -52,6 +53,25 @@ if TYPE_CHECKING:
 
 
 _ALL: Final = Query()
+
+
+class _Decoding(Mapping[ServiceKey, "JsonObject"]):
+    """Objects that are decoded when they are asked for."""
+
+    def __init__(self, texts: Mapping[ServiceKey, msgspec.Raw]) -> None:
+        self._texts = texts
+
+    @override
+    def __getitem__(self, key: ServiceKey) -> JsonObject:
+        return _decode_object(self._texts[key])
+
+    @override
+    def __iter__(self) -> Iterator[ServiceKey]:
+        return iter(self._texts)
+
+    @override
+    def __len__(self) -> int:
+        return len(self._texts)
 
 
 class SnapshotReader:
@@ -82,6 +102,7 @@ class SnapshotReader:
         return replace(
             self._snapshot,
             objects=dict(self._objects),
+            service_objects=_Decoding(self._service_texts),
             unread=dict(self._unread),
             undefined=frozenset(self._undefined),
             api_server=self.client.server if self.client else "",

@@ -79,7 +79,7 @@ class Redactor:
         kept = object_at(kept_fields.METADATA(metadata))
         written = metadata.get("annotations")
         is_frr_k8s = kind == "DaemonSet" and "frr-k8s" in str(metadata)
-        is_installed = is_program or is_frr_k8s or kind in kept_fields.OWN_KINDS
+        is_installed = is_program or is_frr_k8s or kind in {*kept_fields.OWN_KINDS, "Service"}
         marks = kept_fields.INSTALLER_MARKS if is_installed else only()
         if "labels" in metadata:
             kept["labels"] = object_at(marks(metadata["labels"])) | {

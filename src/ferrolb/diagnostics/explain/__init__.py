@@ -37,6 +37,7 @@ from ferrolb.diagnostics.explain.service import diagnose
 from ferrolb.diagnostics.explain.service_answer import explain_service
 from ferrolb.diagnostics.explain.service_counts import MAX_EXPLAINED, ServiceCounts, State
 from ferrolb.diagnostics.explain.sessions import session_state
+from ferrolb.diagnostics.explain.sources import for_sources
 from ferrolb.diagnostics.explain.status import (
     cluster_status,
     current_findings,
@@ -80,6 +81,7 @@ __all__ = [
     "explain_peer",
     "explain_pool",
     "explain_service",
+    "for_sources",
     "ineffective_annotations",
     "last_move",
     "needless_moves",

@@ -50,6 +50,8 @@ class Snapshot:
     """The speakers' DaemonSets. They are read only if some node has no speaker's Pod."""
     services: Mapping[ServiceKey, Service] = field(default_factory=dict)
     has_all_services: bool = False
+    service_objects: Mapping[ServiceKey, JsonObject] = field(default_factory=dict, compare=False)
+    """The whole object of each Service. It is decoded on access, so ask only for a few."""
     refusals: Mapping[ServiceKey, AddressCondition] = field(default_factory=dict)
     """By Service, the status condition in which the controller says why it assigned no address."""
     events: Mapping[ServiceKey, Sequence[JsonObject]] = field(default_factory=dict)

@@ -22,6 +22,7 @@ from ferrolb.diagnostics.collect import (
     read_everything,
     read_saved_moves,
 )
+from ferrolb.diagnostics.explain import for_sources
 from ferrolb.diagnostics.history import Moves
 from ferrolb.diagnostics.report import Answer, escape
 from ferrolb.diagnostics.ui.messages import Update
@@ -157,5 +158,10 @@ class Reader:
 
     def _publish(self) -> None:
         if self._overview is not None:
-            self._views = Views(self._overview, self._moves, adapt=self._origin.adapt)
+            snapshot = self._overview.decisions.snapshot
+            self._views = Views(
+                self._overview,
+                self._moves,
+                adapt=lambda answer: self._origin.adapt(for_sources(answer, snapshot)),
+            )
             self._send(self._update)

@@ -1,5 +1,6 @@
 """A command that cannot run here says why in one line."""
 
+import re
 import subprocess
 import sys
 import tomllib
@@ -48,7 +49,25 @@ def test_the_command_works_where_there_is_no_pip(monkeypatch, tmp_path, has_uv):
 def test_a_python_that_is_too_new_for_the_dev_server_is_named(monkeypatch):
     monkeypatch.setitem(sys.modules, "cel_expr_python", None)
     monkeypatch.setattr(extras, "NEWEST_FOR_CEL", (3, 10))
-    assert "needs Python 3.10, because the library cel-expr-python" in ask("devserver").text
+    text = ask("demo").text
+    assert "needs Python 3.10, because the library cel-expr-python" in text
+    assert re.search(r"un: uv tool install --force --python 3.10 '\S+\[ui,devserver]'$", text)
+
+
+def test_only_excluded_interfaces_need_re2(tmp_path):
+    (tmp_path / "excluded.yaml").write_text("announcedInterfacesToExclude: [a]")
+    source = (
+        "import sys; sys.modules['re2'] = None; from pathlib import Path; "
+        "import ferrolb.diagnostics.collect, ferrolb.speaker.files as files; "
+        "print(files.read_excluded(Path('absent'))); files.read_excluded(Path('excluded.yaml'))"
+    )
+    done = subprocess.run(
+        [sys.executable, "-c", source], cwd=tmp_path, capture_output=True, text=True, check=False
+    )
+    assert (done.stdout, 'needs the extra "speaker"' in done.stderr) == ("None\n", True)
+    assert "re2" not in str(
+        tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
+    )
 
 
 def test_the_named_libraries_are_those_of_the_package():

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import json
 import platform
 import re
 import shlex
 import shutil
 import sys
+from contextlib import suppress
 from importlib.util import find_spec
+from pathlib import Path
 from typing import Final
 
 import click
@@ -31,7 +34,8 @@ def missing_extra(extra: str, *, command: str) -> str:
         newest = ".".join(map(str, NEWEST_FOR_CEL))
         return (
             f"ferrolb {command} needs Python {newest}, because the library "
-            f"cel-expr-python is not built for Python {platform.python_version()}."
+            f"cel-expr-python is not built for Python {platform.python_version()}. "
+            f"{_reinstallation(newest)}"
         )
     # the libraries by name, because FerroLB is not on PyPI and its source may be gone
     wanted = " ".join(f'"{EXTRAS[extra][module]}"' for module in missing)
@@ -42,6 +46,21 @@ def require_devserver(command: str) -> None:
     """Raise `click.ClickException` unless the development API server can run."""
     if problem := missing_extra("devserver", command=command):
         raise click.ClickException(problem)
+
+
+def _reinstallation(python: str) -> str:
+    """Return how to install the command again with another Python, which uv downloads."""
+    from importlib.metadata import PackageNotFoundError, distribution
+    from urllib.parse import unquote
+
+    source = ""
+    with suppress(PackageNotFoundError):  # PEP 610 records where a package came from
+        url = json.loads(distribution("ferrolb").read_text("direct_url.json") or "{}").get("url")
+        source = unquote(url.removeprefix("file://")) if url and url.startswith("file://") else ""
+    is_known = bool(source) and Path(source).exists()
+    package = shlex.quote(f"{source if is_known else '.'}[ui,devserver]")
+    command = f"uv tool install --force --python {python} {package}"
+    return f"Run: {command}" if is_known else f"In a clone, run: {command}"
 
 
 def _installer() -> str:

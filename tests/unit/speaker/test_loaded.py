@@ -21,6 +21,7 @@ sys.argv[1:] = ["speaker", "--node-name=n1", "--kubeconfig=/dev/null"]
 with contextlib.suppress(SystemExit):
     ferrolb.cli.main()
 from ferrolb.platform.kube import Access, ApiClient, UnreachableError
+from ferrolb.platform.net import ExcludedNames
 from ferrolb.platform.runtime import Health, bind_socket, health_app, serve_http
 from ferrolb.platform.telemetry import get_logger, new_registry, render
 
@@ -38,6 +39,7 @@ async def work():
         except UnreachableError:
             get_logger().error("failed", exc_info=True, path=listener)
     render(new_registry())
+    ExcludedNames(["^veth"])
 
 asyncio.run(work())
 after = [name for name, module in sys.modules.items() if hasattr(module, "__builtins__")]

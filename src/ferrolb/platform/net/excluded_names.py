@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re2
-
 
 class ExcludedNames:
     """The name patterns of the interfaces that are excluded from layer 2 announcements.
@@ -13,6 +11,11 @@ class ExcludedNames:
 
     def __init__(self, expressions: list[str]) -> None:
         """Compile the expressions, or raise `ValueError` with the first invalid one."""
+        try:
+            import re2  # noqa: PLC0415 - only a speaker needs it, so it is an extra
+        except ModuleNotFoundError as error:
+            text = 'excluding interfaces needs the extra "speaker": install google-re2'
+            raise ValueError(text) from error
         options = re2.Options()
         options.log_errors = False
         self._patterns = []

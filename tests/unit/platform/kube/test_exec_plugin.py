@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import json
+from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -26,6 +27,7 @@ pytestmark = pytest.mark.anyio
 
 PATH = SERVICES.path("ns", "a")
 UNVERIFIED = {"insecure-skip-tls-verify": True}
+ALLOWLIST = "credentialPluginPolicy: Allowlist\ncredentialPluginAllowlist: "
 WATCHES = 9
 """Resources that a controller lists at its start, all at once."""
 
@@ -84,7 +86,7 @@ def configured(plugin, server, cluster=None, **more):
     }
     path = plugin.program.with_name("config")
     path.write_text(json.dumps(content))
-    return load_access(path, environ={"PATH": "/usr/bin:/bin"})
+    return load_access(path, environ={"PATH": "/usr/bin:/bin", "HOME": str(path.parent)})
 
 
 def tokens(api):
@@ -109,6 +111,27 @@ async def test_plugin_runs_once_for_all_watches(api, plugin):
         "apiVersion": plugin.version,
         "spec": {"interactive": False},
     }
+
+
+@pytest.mark.parametrize(
+    ("policy", "is_allowed"),
+    [
+        ("", True),
+        ("credentialPluginPolicy: AllowAll", True),
+        ("credentialPluginPolicy: DenyAll", False),
+        ("credentialPluginPolicy: Denyall", False),
+        ("credentialPluginPolicy: [", False),
+        (ALLOWLIST + "[{command: PLUGIN}]", True),
+        (ALLOWLIST + "[{name: PLUGIN}]", True),
+        (ALLOWLIST + "[{command: sh}, {command: plugin}, {}]", False),
+    ],
+)
+def test_kuberc_decides_which_plugins_run(plugin, tmp_path, policy, is_allowed):
+    (tmp_path / ".kube").mkdir()
+    text = "kind: Preference\n" + policy.replace("PLUGIN", str(plugin.program))
+    (tmp_path / ".kube/kuberc").write_text(text)
+    with nullcontext() if is_allowed else pytest.raises(ConfigError, match="kuberc"):
+        configured(plugin, "https://127.0.0.1:1")
 
 
 async def test_plugin_is_told_of_the_cluster_if_it_asks(api, plugin):

@@ -126,8 +126,8 @@ class ExecPlugin:
             "KUBERNETES_EXEC_INFO": msgspec.json.encode(info).decode(),
         }
         # the full name: on Windows it may end in .cmd, which only this search tries
-        self._program = shutil.which(self._command, path=self._environment.get("PATH")) or ""
-        if not self._program:
+        self.program = shutil.which(self._command, path=self._environment.get("PATH")) or ""
+        if not self.program:
             hint = " ".join((config.installHint or "").split())
             raise ConfigError(f"exec.command {self._command!r} is not there. {hint}".rstrip(". "))
 
@@ -150,7 +150,7 @@ class ExecPlugin:
     async def _output(self) -> bytes:
         process, output = await asyncio.get_running_loop().subprocess_exec(
             _Output,
-            self._program,
+            self.program,
             *self._arguments,
             env=self._environment,
             stdin=None if self._is_interactive else asyncio.subprocess.DEVNULL,

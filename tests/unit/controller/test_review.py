@@ -152,6 +152,7 @@ def test_service_that_no_advertisement_serves_gets_the_cause(objects, cause):
         (peer("x", peerAddress="10.9.0.2/24"), "prefix length or netmask; write 10.9.0.2"),
         (peer("x", peerAddress="10.9.0.2", routerID="::1"), "write it as an IPv4 address"),
         (peer("x", peerAddress="10.9.0.2", bfdProfile="fast"), "non existing bfd profile fast"),
+        (peer("x", peerAddress="10.9.0.2", bfdProfile="a\x1b[2J"), 'bfd profile "a\\'),
         (peer("x", holdTime="9s"), "it is that of BGPPeer router"),
         (bgp("x", communities=["NO_EXPORT"]), "write 65535:65281"),
         (bgp("x", communities=["1:2:3"]), "write large:1:2:3"),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from difflib import get_close_matches
+from difflib import SequenceMatcher, get_close_matches
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
@@ -19,6 +19,11 @@ _MAX_NAME_CHARS: Final = 256
 
 _MAX_COMPARED: Final = 200
 """Names among which a similar one is searched. Each comparison takes about 50 microseconds."""
+
+_TYPO_RATIO: Final = 0.75
+"""The similarity of two names of four letters that differ in one."""
+
+_MIN_SHORT_FORM: Final = 3
 
 
 def explain_name(written: str, existing: Collection[str]) -> str:
@@ -37,8 +42,21 @@ def explain_name(written: str, existing: Collection[str]) -> str:
 def nearest_name(written: str, existing: Collection[str]) -> str | None:
     """Return the name that was probably meant; None if no name is similar."""
     name = "-".join(_words(written)).rpartition("/")[2]
-    compared = [name] if name in existing else islice(existing, _MAX_COMPARED)
-    return next(iter(get_close_matches(name, compared, n=1)), None)
+    return most_similar(name, [name] if name in existing else [*islice(existing, _MAX_COMPARED)])
+
+
+def most_similar(name: str, existing: Collection[str]) -> str | None:
+    """Return a name that differs by a typo, else a short or long form, else one that is alike."""
+    alike = next(iter(get_close_matches(name, existing, n=1)), None)
+    if alike and SequenceMatcher(a=alike, b=name).ratio() >= _TYPO_RATIO:
+        return alike
+    forms = (
+        other
+        for other in existing
+        if min(len(name), len(other)) >= _MIN_SHORT_FORM
+        and (name.startswith(other) or other.startswith(name))
+    )
+    return min(forms, key=lambda other: (abs(len(other) - len(name)), other), default=alike)
 
 
 def _words(written: str) -> list[str]:

@@ -108,7 +108,8 @@ def missing_profile(peer: BgpPeer, profiles: Collection[str]) -> list[Issue]:
     """Return an issue if the peer names a BFDProfile that is not among `profiles`."""
     if not peer.bfd_profile or peer.bfd_profile in profiles:
         return []
-    text = f"peer {peer.name} referencing non existing bfd profile {peer.bfd_profile}"
+    name = peer.bfd_profile if peer.bfd_profile.isprintable() else quote(peer.bfd_profile)
+    text = f"peer {peer.name} referencing non existing bfd profile {name}"
     cause = explain_name(peer.bfd_profile, sorted(profiles)) or "create it in the same namespace"
     return [Issue("spec.bfdProfile", text, transient=True, cause=cause)]
 

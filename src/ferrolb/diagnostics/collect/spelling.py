@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from difflib import get_close_matches
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.config import most_similar
 from ferrolb.diagnostics.report import name_some
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ def did_you_mean(written: str, candidates: Iterable[tuple[str, object]]) -> str:
     shown: dict[str, list[str]] = {}
     for name, label in candidates:
         shown.setdefault(name, []).append(str(label))
-    for similar in get_close_matches(written[:_MAX_NAME_CHARS].lower(), shown, n=1):
+    if similar := most_similar(written[:_MAX_NAME_CHARS].lower(), shown):
         several = "one of " if len(shown[similar]) > 1 else ""
         return f" Did you mean {several}{name_some(sorted(shown[similar]))}?"
     return ""

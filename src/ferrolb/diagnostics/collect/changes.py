@@ -28,7 +28,15 @@ from ferrolb.diagnostics.collect.groups import require_groups
 from ferrolb.diagnostics.collect.intent import PLANNED
 from ferrolb.diagnostics.collect.source import CollectError, Query
 from ferrolb.diagnostics.collect.spelling import did_you_mean
-from ferrolb.diagnostics.plan import Change, RefusedError, Step, Target
+from ferrolb.diagnostics.plan import (
+    Change,
+    RefusedError,
+    Step,
+    Target,
+    omission_warnings,
+    omitted_from,
+    releases_of,
+)
 from ferrolb.diagnostics.report import Cause, Severity, name_some
 from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
@@ -45,10 +53,11 @@ from ferrolb.model.crds import crd_text
 from ferrolb.platform import kube
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
 
     from ferrolb.diagnostics.collect.intent import Intent
     from ferrolb.diagnostics.collect.reading import SnapshotReader
+    from ferrolb.diagnostics.explain import Installer
     from ferrolb.diagnostics.snapshot import Snapshot
     from ferrolb.model import Endpoints, JsonObject
 
@@ -96,7 +105,8 @@ async def read_change(reader: SnapshotReader, intent: Intent) -> Change:
     ]
     targets = [*deleted, *(target for target, _ in applied)]
     _require_one_installation(targets, reader.snapshot().installation.others)
-    await _read_live(reader, targets)
+    omitted = await _find_omitted(reader, intent, namespace=usual, deleted=deleted)
+    await _read_live(reader, [*targets, *(omitted if intent.prunes else ())])
     reader.require("Service", "IPAddressPool", *{target.kind for target in deleted})
     pools = (*reader.snapshot().own("IPAddressPool"), *intent.applied)
     if any(array_at(pool, "spec", "serviceAllocation", "namespaceSelectors") for pool in pools):
@@ -115,7 +125,35 @@ async def read_change(reader: SnapshotReader, intent: Intent) -> Change:
         draft.delete(target)
     for target, written in applied:
         draft.apply(target, written)
-    return replace(draft.finish(intent), secrets=_secrets(intent.applied, usual))
+    for target in omitted if intent.prunes else ():
+        draft.delete(target)
+    change = draft.finish(intent)
+    return replace(
+        change,
+        problems=(*change.problems, *([] if intent.prunes else omission_warnings(omitted))),
+        secrets=_secrets(intent.applied, usual),
+    )
+
+
+async def _find_omitted(
+    reader: SnapshotReader, intent: Intent, *, namespace: str, deleted: Collection[Target]
+) -> dict[Target, Installer]:
+    """Return the objects that the files lack, although they belong to the files' release."""
+    if not intent.applied:
+        return {}
+    written = [Target.of(text_at(obj, "kind"), obj) for obj in intent.applied]
+    listed = {target._replace(namespace=target.namespace or namespace) for target in written}
+    if any(target.kind == "Deployment" for target in listed):  # a chart may have no pool left
+        await reader.read_controller_workloads()
+    snapshot = reader.snapshot()
+    releases = releases_of(snapshot, listed)
+    if intent.prunes and not releases:
+        raise CollectError(
+            "badArgument",
+            "--prune finds no release: no object of the files exists with the marks of Helm, Flux "
+            "or Argo CD. Name the objects to remove with --delete.",
+        )
+    return omitted_from(snapshot, releases, listed={*listed, *deleted})
 
 
 def _secrets(applied: Sequence[JsonObject], namespace: str) -> dict[Target, JsonObject]:

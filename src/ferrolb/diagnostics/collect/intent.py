@@ -82,6 +82,8 @@ class Intent:
     applied: Sequence[JsonObject] = ()
     deleted: Sequence[Target] = ()
     drained: Sequence[str] = ()
+    prunes: bool = False
+    """Whether the applied objects are a whole release, whose other objects are deleted last."""
     namespace: str = ""
     """The namespace for objects that name none; empty: the one that kubectl would choose."""
 

@@ -23,7 +23,9 @@ from ferrolb.diagnostics.explain.exclusions import node_obstacle
 from ferrolb.diagnostics.explain.failover_readiness import readiness
 from ferrolb.diagnostics.explain.failover_time import needless_moves
 from ferrolb.diagnostics.explain.finding import as_sentence
+from ferrolb.diagnostics.explain.former_addresses import LOSS_REASON
 from ferrolb.diagnostics.explain.gossip import silent_nodes
+from ferrolb.diagnostics.explain.installers import Installer, installer_of
 from ferrolb.diagnostics.explain.migration.additions import additions
 from ferrolb.diagnostics.explain.migration.installed import Migration
 from ferrolb.diagnostics.explain.migration.report import check_migration, check_way_back
@@ -50,12 +52,14 @@ from ferrolb.diagnostics.explain.verdicts import Verdicts
 
 __all__ = [
     "CATALOGUE",
+    "LOSS_REASON",
     "MAX_EXPLAINED",
     "Connection",
     "Entry",
     "Examination",
     "Finding",
     "Health",
+    "Installer",
     "Kind",
     "Migration",
     "ServiceCounts",
@@ -83,6 +87,7 @@ __all__ = [
     "explain_service",
     "for_sources",
     "ineffective_annotations",
+    "installer_of",
     "last_move",
     "needless_moves",
     "needs_all_services",

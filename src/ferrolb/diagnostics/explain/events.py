@@ -74,6 +74,15 @@ def event_messages(snapshot: Snapshot, service: Service, reason: str) -> list[st
     return [text_at(event, "message") for event in events if text_at(event, "reason") == reason]
 
 
+def dated_messages(snapshot: Snapshot, service: Service, reason: str) -> list[tuple[float, str]]:
+    """Return age in seconds and message of a Service's events with a reason, the oldest first."""
+    return [
+        (age, text_at(event, "message"))
+        for event in _events_of(snapshot, service)
+        if text_at(event, "reason") == reason and (age := age_s(snapshot, _time(event))) is not None
+    ]
+
+
 def last_announcer(snapshot: Snapshot, service: Service) -> str:
     """Return the node in MetalLB's newest `nodeAssigned` of layer 2; empty if there is none."""
     found = (

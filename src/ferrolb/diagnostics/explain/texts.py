@@ -9,8 +9,11 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from ferrolb.model import BadAddress, IPAddress, parse_address
+
 _ANNOUNCING: Final = re.compile(r'announcing from node "([^"]+)"(?: with protocol "(\w+)")?')
 _MARKED: Final = re.compile(r"ip-allocated-from-pool requests nothing.*address-pool: (\S+)$")
+_QUOTED: Final = re.compile(r'"([0-9a-f.:]+)"')
 _VIOLATION: Final = re.compile(r'violates PodSecurity "(\w+)')
 
 
@@ -27,6 +30,23 @@ def marked_pool_in(message: str) -> str:
     """Return the pool of a Warning that `ip-allocated-from-pool` is no request; else ""."""
     found = _MARKED.search(message)
     return found[1] if found else ""
+
+
+def addresses_in(message: str) -> list[IPAddress]:
+    """Return the addresses that a message has in quotes."""
+    quoted = map(parse_address, _QUOTED.findall(message))
+    return [ip for ip in quoted if not isinstance(ip, BadAddress)]
+
+
+def unlisted_addresses_in(message: str) -> list[IPAddress]:
+    """Return the addresses of which a `ClearAssignment` says that no pool has them."""
+    named, found, _ = loss_in(message).partition(" is not allowed in config")
+    return addresses_in(named) if found else []
+
+
+def loss_in(message: str) -> str:
+    """Return the cause in an event about a lost address, without MetalLB's introduction."""
+    return message.rpartition("new IP assignment: ")[2]
 
 
 def violated_level_in(message: str) -> str:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from ferrolb.diagnostics.forecast import Change, Step, Target
 from ferrolb.diagnostics.plan.applying import RefusedError, apply_object
+from ferrolb.diagnostics.plan.pruning import omission_warnings, omitted_from, releases_of
 from ferrolb.diagnostics.plan.refusals import check_fields, check_webhooks, convert_version
 from ferrolb.diagnostics.plan.report import CODES, answer_plan
 from ferrolb.diagnostics.plan.reservations import reservation_patches
@@ -25,5 +26,8 @@ __all__ = [
     "complete_service",
     "convert_version",
     "families_of",
+    "omission_warnings",
+    "omitted_from",
+    "releases_of",
     "reservation_patches",
 ]

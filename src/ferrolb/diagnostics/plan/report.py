@@ -16,6 +16,7 @@ from ferrolb.decisions.election import Rules
 from ferrolb.diagnostics.explain import Kind, ineffective_annotations
 from ferrolb.diagnostics.forecast import Comparison, Effect, EffectCode, Placement
 from ferrolb.diagnostics.plan.connections import ConnectionOutcome, ConnectionPrediction, outlook
+from ferrolb.diagnostics.plan.pruning import OMITTED
 from ferrolb.diagnostics.plan.secrets import check_secrets
 from ferrolb.diagnostics.plan.sessions import check_sources, node_sessions, restarts
 from ferrolb.diagnostics.report import (
@@ -62,6 +63,7 @@ _RANKS: Final = {code: rank for rank, code in enumerate(EffectCode)}
 _PROBLEMS: Final = {
     "refused": "would be refused",
     "wrongNamespace": "would be ignored",
+    OMITTED: "would delete what its files lack",
     "invalidConfiguration": "would be invalid",
     "configurationRemark": "may not do what you expect",
     "sourceAddressMissing": "would have no session on some nodes",

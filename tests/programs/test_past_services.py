@@ -146,3 +146,49 @@ def test_a_repaired_cable_is_not_taken_for_a_returning_speaker(tmp_path):
     output.save(tmp_path)
     answer = ask("default/web", "--from", tmp_path, "--at", f"{moment:%H:%M} UTC")
     assert "moved from n2 to n1, because n1 answered again" in answer["verdict"]
+
+
+@pytest.mark.parametrize("has_other_pool", [True, False])
+def test_a_namespaces_label_is_not_taken_for_an_edit_of_its_pool(has_other_pool, tmp_path):
+    def label(night, **labels):
+        night.apply({"kind": "Namespace", "metadata": {"name": "shop", "labels": labels}})
+
+    async def main():
+        async with watched_night(output) as night:
+            label(night, team="a")
+            selecting = {"namespaceSelectors": [{"matchLabels": {"team": "a"}}]}
+            night.apply(pool("own", "10.0.2.0/30", serviceAllocation=selecting))
+            await asyncio.sleep(10)
+            night.serve("late", pool="own")
+            await asyncio.sleep(10)
+            if has_other_pool:
+                stored = night.api.objects["services"]["shop", "late"]
+                unasked = {"metadata": {"annotations": {"metallb.io/address-pool": None}}}
+                night.api.put("services", merge(stored, unasked))
+            await asyncio.sleep(APART_S)
+            label(night)
+            at = now()
+            await asyncio.sleep(APART_S)
+            return at
+
+    output = Output()
+    options = ("--from", tmp_path, "--at", f"{run_programs(main()):%H:%M} UTC")
+    output.save(tmp_path)
+    verdict = ask("shop/late", *options)["verdict"]
+    assert ("was changed" in verdict, "namespace" in verdict) == (False, True), verdict
+
+
+def test_an_edit_of_a_pool_is_not_blamed_for_a_services_own_request(tmp_path):
+    async def main():
+        async with watched_night(output) as night:
+            night.apply(pool("lan", "10.0.0.10-10.0.0.100"))
+            await asyncio.sleep(1)
+            night.serve("web", loadBalancerIP="10.0.0.100")
+            at = now()
+            await asyncio.sleep(APART_S)
+            return at
+
+    output = Output()
+    options = ("--from", tmp_path, "--at", f"{run_programs(main()):%H:%M} UTC")
+    output.save(tmp_path)
+    assert "did not match its request" in str(ask("shop/web", *options))

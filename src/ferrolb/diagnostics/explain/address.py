@@ -10,6 +10,7 @@ from ferrolb.decisions.config import read_used_addresses
 from ferrolb.diagnostics.explain.catalogue import Finding, of_answers, of_services
 from ferrolb.diagnostics.explain.configuration import invalid_pool
 from ferrolb.diagnostics.explain.finding import answer_of
+from ferrolb.diagnostics.explain.former_addresses import former_holder_lines
 from ferrolb.diagnostics.explain.ports import PORTS, SHARED, port_list
 from ferrolb.diagnostics.explain.segment import unannounced_external_ip
 from ferrolb.diagnostics.explain.service_answer import explain_service
@@ -53,6 +54,19 @@ def explain_address(
     *,
     connections: Sequence[Connection] = (),
     ignore: Collection[str] = (),
+) -> Answer:
+    """Explain who has or requests an IP address, and who has recently had it."""
+    answer = _explain_users(examination, ip, connections=connections, ignore=ignore)
+    former = former_holder_lines(examination.decisions, ip)
+    return replace(answer, causes=(*former, *answer.causes))
+
+
+def _explain_users(
+    examination: Examination,
+    ip: IPAddress,
+    *,
+    connections: Sequence[Connection],
+    ignore: Collection[str],
 ) -> Answer:
     """Explain a Service with this IP address, preferably a faulty one, or why none has it."""
     decisions = examination.decisions

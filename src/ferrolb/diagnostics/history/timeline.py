@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from ipaddress import ip_address
 from itertools import accumulate
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
@@ -29,6 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
     from ferrolb.diagnostics.history.logs import Entry, Log
+    from ferrolb.diagnostics.history.records import Record
 
 MAX_MOVES: Final = 10_000
 """How many of the newest address moves are kept; finding so many takes about half a second."""
@@ -176,6 +179,8 @@ class _Timeline:
         elif record.kind == "pool":
             what = f"pool {quote_short(record.name)} was {record.state}"
             what += f" ({record.text})" if record.text else ""
+            if record.reason == "namespaces":
+                what = f"the namespaces that may use pool {quote_short(record.name)} changed"
             self._pools[record.name] = _fault(change, what, is_fault=record.state == "invalid")
             self.changes.append(self._pools[record.name])
 
@@ -263,7 +268,8 @@ class _Timeline:
         record = change.record
         old = ", ".join(change.record.before)
         pool = self._pools.get(record.source)
-        edit = pool.what if old and pool and change.at - pool.at < _TOGETHER else ""
+        is_recent = pool is not None and change.at - pool.at < _TOGETHER
+        edit = pool.what if old and pool and is_recent and _explains(pool.record, change) else ""
         if change.addresses:
             what = f"got {', '.join(change.addresses)} from pool {quote_short(record.pool)}"
             if set(record.before) <= set(change.addresses):
@@ -365,6 +371,25 @@ def _is_repetition(change: Change, last: Change, speaker: Change | None) -> bool
         return False  # a starting speaker does not know the previous node
     is_restarted = speaker is not None and speaker.at - last.at > _TOGETHER
     return bool(change.record.source) or not is_restarted
+
+
+def _explains(pool: Record, loss: Change) -> bool:
+    """Return whether a pool's change has cost a Service its address, and not just preceded that."""
+    if pool.state in {"deleted", "invalid"}:
+        return True
+    if loss.addresses:  # then the record says why the former address was not allowed
+        return "is not allowed in config" in loss.record.text
+    return pool.reason == "namespaces" or not all(
+        _is_in_ranges(text, pool.text) for text in loss.record.before
+    )
+
+
+def _is_in_ranges(address: str, ranges: str) -> bool:
+    with suppress(ValueError, TypeError):
+        ip = ip_address(address)
+        bounds = ([*map(ip_address, each.split("-"))] for each in ranges.split(", "))
+        return any(int(a) <= int(ip) <= int(b) for a, b in bounds if a.version == ip.version)
+    return False
 
 
 def _fault(change: Change, what: str, *, is_fault: bool) -> Change:

@@ -11,7 +11,7 @@ from ferrolb.cli.asking import Asking, asking_options, complete_name, fail
 from ferrolb.cli.output import print_object
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from ferrolb.model import Json, JsonObject
 
@@ -26,7 +26,7 @@ _KINDS: Final = {
 _COLUMNS: Final = {
     "services": ("namespace name addresses ports pool nodes state", "why"),
     "sessions": ("node peer address myASN peerASN state why", "since bfd"),
-    "pools": ("name addresses assigned available state why", "code"),
+    "pools": ("name addresses assigned available state autoAssign quota namespaces why", "code"),
     "nodes": ("name version services state why", "code"),
 }
 """The columns of each list, and those that `-o wide` adds."""
@@ -57,6 +57,7 @@ Examples:
   ferrolb get services --pool office -o json
   ferrolb get sessions
   ferrolb get pools office dmz
+  ferrolb get pools -n shop
 
 Exit status: 0 if there is a list, even with faults in it; 2 if there is none, or if a name does
 not exist.
@@ -91,8 +92,9 @@ def command(  # noqa: PLR0913 - one for each option
 ) -> None:
     """List Services with their addresses and nodes, BGP sessions, pools or nodes.
 
-    Services of all namespaces are listed, unless -n names one; then that namespace's rights
-    suffice. The NAME of a session is that of its BGPPeer. The command changes nothing.
+    With -n, the lists have that namespace's Services, and the pools that it may use. To list its
+    Services, that namespace's rights suffice. The NAME of a session is that of its BGPPeer. The
+    command changes nothing.
     """
     written, _, name = kind.partition("/")
     kind = _require_kind(written)
@@ -105,14 +107,16 @@ def command(  # noqa: PLR0913 - one for each option
     from ferrolb.diagnostics.collect import CollectError, Wanted, ask_list
     from ferrolb.diagnostics.report import escape, merge_unknown
 
+    if all_namespaces:
+        asking = replace(asking, namespace="")
+    if kind != "services":
+        asking = asking.about_cluster()
     wanted = Wanted(
         names=(name, *names) if name else names,
-        namespace="" if all_namespaces else asking.namespace,
+        namespace=asking.namespace,
         pool=pool or "",
         node=node or "",
     )
-    if kind != "services":
-        asking = replace(asking, lb_namespace=asking.lb_namespace or wanted.namespace)
 
     async def ask() -> tuple[list[JsonObject], list[str]]:
         async with asking.open() as reader:
@@ -173,16 +177,35 @@ def _print_table(
 
 
 def _cell(item: JsonObject, column: str, *, is_wide: bool) -> str:
-    value = _counters(item, column) if column in {"assigned", "available"} else item[column]
+    value = _POOL_CELLS[column](item) if column in _POOL_CELLS else item[column]
     if isinstance(value, list):
         if column == "services":
             return str(len(value))
-        if column == "nodes" and len(value) > _MAX_NODES and not is_wide:
+        if column in {"nodes", "namespaces"} and len(value) > _MAX_NODES and not is_wide:
             value = [*value[:3], f"+{len(value) - 3}"]
         value = ",".join(map(str, value))
     if value is None or value == "":
         return "" if column == "why" else "<none>" if value == "" else "<unknown>"
     return str(value)
+
+
+def _quota(pool: JsonObject) -> Json:
+    """Return the most addresses that a namespace may have; with -n, also how many it has."""
+    limit, used = pool["maxPerNamespace"], pool.get("assignedToNamespace")
+    return "" if limit is None else limit if used is None else f"{used}/{limit}"
+
+
+def _namespaces(pool: JsonObject) -> Json:
+    return "<all>" if pool["namespaces"] is None else pool["namespaces"] or ""
+
+
+_POOL_CELLS: Final[dict[str, Callable[[JsonObject], Json]]] = {
+    "assigned": lambda pool: _counters(pool, "assigned"),
+    "available": lambda pool: _counters(pool, "available"),
+    "autoAssign": lambda pool: str(pool["autoAssign"]).lower(),
+    "quota": _quota,
+    "namespaces": _namespaces,
+}
 
 
 def _counters(pool: JsonObject, column: str) -> Json:

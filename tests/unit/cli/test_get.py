@@ -6,6 +6,7 @@ import re
 import pytest
 import yaml
 from click.testing import CliRunner
+from tests.fakes.memory_api import merge
 from tests.support.cluster import node, pool
 from tests.support.routing import peer_object
 from tests.support.serving import save
@@ -88,7 +89,8 @@ def test_names_and_filters(saved, words, expected):
         (f"sessions --node {LAST[1:]}", f"Did you mean {LAST}?"),
         ("sessions tor-c", 'no BGPPeer "tor-c"'),
         ("pools ruoted", "Did you mean routed?"),
-        ("pools -n empty", "--lb-namespace=metallb-system"),
+        ("pools -n emtpy", "Did you mean empty?"),
+        ("pools --lb-namespace empty", "--lb-namespace=metallb-system"),
         ("pools --node n1", "--node does not apply"),
         ("nodes n9", 'no node "n9"'),
     ],
@@ -129,10 +131,80 @@ def test_a_dynamic_as_is_plain_text(tmp_path):
 
 def test_pools_have_their_usage_and_invalid_ones_are_listed(saved):
     rows = {row[0]: row[1:] for row in table(saved, "pools")}
-    assert rows["NAME"] == ["ADDRESSES", "ASSIGNED", "AVAILABLE", "STATE", "WHY"]
+    assert rows["NAME"][:4] == ["ADDRESSES", "ASSIGNED", "AVAILABLE", "STATE"]
     assert rows["dns"][:4] == ["192.168.100.200/32", "1", "0", "full"]
     assert rows["office-network-frankfurt"][1:4] == ["46,2", "4,14", "valid"]
     assert rows["broken-1"][:4] == ["mistake", "<unknown>", "<unknown>", "invalid"]
+
+
+@pytest.fixture
+def teams(tmp_path):
+    def ruled(name, addresses, annotations, **spec):
+        return merge(pool(name, addresses, **spec), {"metadata": {"annotations": annotations}})
+
+    objects = [
+        *OURS,
+        *(obj("Namespace", name, "") for name in ("default", "pay", "metallb-system")),
+        ruled("lan", "10.0.0.8/29", {"ferrolb.io/retired": "true"}),
+        ruled("pay", "10.0.1.0/29", {}, serviceAllocation={"namespaces": ["pay"]}),
+        ruled("games", "10.0.2.0/29", {"ferrolb.io/max-per-namespace": "2"}, autoAssign=False),
+        *served("db", "10.0.2.1"),
+    ]
+    return save(tmp_path, objects)
+
+
+def test_a_namespace_gets_the_pools_that_it_may_use_with_its_quota(teams):
+    def rows(words):
+        return {row[0]: row[4:8] for row in table(teams, words)}
+
+    assert (
+        rows("pools")
+        == rows("pools -n metallb-system")
+        == {
+            "NAME": ["STATE", "AUTOASSIGN", "QUOTA", "NAMESPACES"],
+            "games": ["valid", "false", "2", "<all>"],
+            "lan": ["retired", "true", "<none>", "<all>"],
+            "pay": ["valid", "true", "<none>", "pay"],
+        }
+    )
+    assert [*rows("pools -n pay")] == ["NAME", "games", "pay"]
+    assert [*rows("pools -n default")] == ["NAME", "games", "lan"]
+    assert [rows(f"pools -n {name}")["games"][2] for name in ("pay", "default")] == ["0/2", "1/2"]
+
+
+def test_a_namespace_gets_the_nodes_with_its_own_services(teams):
+    counts = [len(items(teams, f"nodes -n {name}")[0]["services"]) for name in ("default", "pay")]
+    assert counts == [2, 0]
+
+
+def test_other_commands_take_a_teams_namespace_too(teams):
+    def ask(words):
+        return CliRunner().invoke(root, [*words.split(), f"--from={teams}"]).output
+
+    assert ask("preflight -n pay") == ask("preflight")
+    assert "default/db = 10.0.2.1" in ask("reservations -n default")
+    assert "default/" not in ask("reservations -n pay")
+    assert ask("reservations -n metallb-system") == ask("reservations")
+    assert "1 IPv4 addresses assigned, and it is retired" in ask("explain pool lan")
+
+
+@pytest.mark.parametrize(("written", "meant"), [("payments", "pay"), ("gmaes", "games")])
+def test_a_short_form_is_nearer_than_a_name_with_some_common_letters(teams, written, meant):
+    assert f"Did you mean {meant}?" in get(teams, f"pools {written}").stderr
+
+
+@pytest.mark.parametrize(
+    ("kind", "meant"),
+    [
+        ("Servce", "Service"),
+        ("metallb.io/v1beta1/IpAddressPool", "IPAddressPool"),
+        ("ServiceAccount", None),
+        ("metallb.io/v1beta1/MetalLB", None),
+    ],
+)
+def test_a_saved_object_with_a_misspelt_kind_is_named(tmp_path, kind, meant):
+    text = get(save(tmp_path, [*OURS, obj(kind, "odd")]), "services").stderr
+    assert (f"which may mean {meant}" in text) if meant else ("unknown kind" not in text)
 
 
 def test_nodes_have_their_services_and_the_answer_of_explain(saved):

@@ -12,6 +12,7 @@ from ferrolb.diagnostics.collect.source import CollectError
 from ferrolb.diagnostics.collect.spelling import did_you_mean
 from ferrolb.diagnostics.explain import Examination, ServiceCounts, Verdicts, needs_explanations
 from ferrolb.diagnostics.rows import (
+    addresses_by_pool,
     natural,
     node_row,
     pool_names,
@@ -88,18 +89,30 @@ async def _sessions(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
 
 async def _pools(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
     await _read_installation(reader, wanted, POOL_KIND)
-    await reader.read_services()
+    team = _team(reader, wanted)
+    await reader.read_visible_services(team)
     await read_programs(reader)
     examination = Examination(Decisions(reader.snapshot()))
     names = _chosen("pool", wanted.names, pool_names(examination.decisions))
-    return [pool_row(examination, name).as_json() for name in names]
+    rows = [pool_row(examination, name) for name in names]
+    if not team:
+        return [row.as_json() for row in rows]
+    held = addresses_by_pool(examination.decisions, team)
+    is_counted = "Service" not in examination.decisions.snapshot.unread
+    return [
+        row.as_json() | {"assignedToNamespace": held[row.name] if is_counted else None}
+        for row in rows
+        if wanted.names or held[row.name] or row.is_open_to(team)
+    ]
 
 
 async def _nodes(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
     verdicts = await _read_verdicts(reader, "")
     _require_installation(reader, wanted, "Node")
     examination = verdicts.service_counts.examination
-    by_node = services_by_node(service_rows(verdicts).values())
+    team = _team(reader, wanted)
+    rows = (row for row in service_rows(verdicts).values() if team in {"", row.key.namespace})
+    by_node = services_by_node(rows)
     snapshot = examination.decisions.snapshot
     names = _chosen("node", wanted.names, sorted(snapshot.nodes, key=natural))
     unread: JsonObject = {"services": None} if "Service" in snapshot.unread else {}
@@ -149,6 +162,12 @@ def _require_installation(reader: SnapshotReader, wanted: Wanted, *kinds: str) -
         _require("namespace", [wanted.namespace], known)
     reader.require_installation()
     reader.require(*kinds)
+
+
+def _team(reader: SnapshotReader, wanted: Wanted) -> str:
+    """Return the wanted namespace; "" for the installation's, which stands for the cluster."""
+    is_own = wanted.namespace == reader.snapshot().installation.namespace
+    return "" if is_own else wanted.namespace
 
 
 def _names_of(row: ServiceRow) -> set[str]:

@@ -7,7 +7,13 @@ from __future__ import annotations
 
 from ferrolb.diagnostics.rows.nodes import NodeRow, node_row, services_by_node
 from ferrolb.diagnostics.rows.order import address_order, natural
-from ferrolb.diagnostics.rows.pools import PoolRow, pool_answer, pool_names, pool_row
+from ferrolb.diagnostics.rows.pools import (
+    PoolRow,
+    addresses_by_pool,
+    pool_answer,
+    pool_names,
+    pool_row,
+)
 from ferrolb.diagnostics.rows.services import ServiceRow, service_rows
 from ferrolb.diagnostics.rows.sessions import SessionRow, session_rows
 
@@ -17,6 +23,7 @@ __all__ = [
     "ServiceRow",
     "SessionRow",
     "address_order",
+    "addresses_by_pool",
     "natural",
     "node_row",
     "pool_answer",

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KIND, POOL_KIND
 from ferrolb.diagnostics.explain import explain_pool
 from ferrolb.diagnostics.report import Answer, Severity
 from ferrolb.diagnostics.rows.order import natural
-from ferrolb.model import array_at, text_at
+from ferrolb.model import array_at, object_at, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -28,9 +30,17 @@ class PoolRow:
     """The entries in force; as they are written if no version of the pool is."""
     counters: Mapping[int, tuple[int, int]]
     """The assigned and the available addresses by IP version, as far as they are known."""
+    namespaces: frozenset[str] | None
+    """The namespaces that may use it; None: all."""
+    auto_assign: bool
+    max_per_namespace: int | None
     state: str
     answer: Answer
     """That of `explain pool`."""
+
+    def is_open_to(self, namespace: str) -> bool:
+        """Return whether Services of a namespace may get new addresses from it."""
+        return self.state != "retired" and (self.namespaces is None or namespace in self.namespaces)
 
     def as_json(self) -> JsonObject:
         """Return the item of `ferrolb get pools`."""
@@ -40,6 +50,9 @@ class PoolRow:
             used, free = self.counters.get(version, (None, None))
             found |= {f"assignedIPv{version}": used, f"availableIPv{version}": free}
         return found | {
+            "namespaces": None if self.namespaces is None else [*sorted(self.namespaces)],
+            "autoAssign": self.auto_assign,
+            "maxPerNamespace": self.max_per_namespace,
             "state": self.state,
             "code": str(self.answer.code) if has_fault else "",
             "why": self.answer.verdict if has_fault else "",
@@ -52,18 +65,35 @@ def pool_names(decisions: Decisions) -> list[PoolName]:
     return sorted(sorted({*pools.pools, *pools.invalid}), key=natural)
 
 
+def addresses_by_pool(decisions: Decisions, namespace: str) -> Counter[PoolName | None]:
+    """Return how many addresses of each pool a namespace has, in its fuller IP family."""
+    services = decisions.snapshot.services.values()
+    ips = {ip for each in services if each.key.namespace == namespace for ip in addresses_of(each)}
+    v4, v6 = (
+        Counter(decisions.view.index.pool_of([ip]) for ip in ips if ip.version == version)
+        for version in (4, 6)
+    )
+    return v4 | v6
+
+
 def pool_row(examination: Examination, name: PoolName) -> PoolRow:
     """Return the row of one of `pool_names`."""
     decisions = examination.decisions
+    written = object_at(decisions.snapshot.find(POOL_KIND, name), "spec")
     if pool := decisions.pools.pools.pools.get(name):
         addresses = tuple(entry.text for entry in pool.entries)
+        namespaces: frozenset[str] | None = pool.allocation.namespaces if pool.allocation else None
     else:
-        written = array_at(decisions.snapshot.find(POOL_KIND, name), "spec", "addresses")
-        addresses = tuple(map(text_at, written))
+        addresses = tuple(map(text_at, array_at(written, "addresses")))
+        named = array_at(written, "serviceAllocation", "namespaces")
+        namespaces = frozenset(map(text_at, named)) or None
     return PoolRow(
         name=name,
         addresses=addresses,
         counters=decisions.assigner.counters.get(name, {}),
+        namespaces=namespaces,
+        auto_assign=pool.auto_assign if pool else written.get("autoAssign") is not False,
+        max_per_namespace=pool.rules.max_per_namespace if pool else None,
         state=_state(decisions, name),
         answer=pool_answer(examination, name),
     )
@@ -82,4 +112,6 @@ def pool_answer(examination: Examination, name: PoolName) -> Answer:
 def _state(decisions: Decisions, name: PoolName) -> str:
     if name in decisions.pools.pools.invalid:
         return "invalid"
+    if decisions.pools.pools.pools[name].rules.is_retired:
+        return "retired"
     return "full" if decisions.assigner.full_versions(name) else "valid"

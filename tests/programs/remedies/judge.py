@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+from dataclasses import replace
 from typing import NamedTuple
 
 from tests.programs import sights
@@ -39,7 +40,7 @@ async def follow_remedies(seed):
         await asyncio.sleep(1)
         cluster.change({NEW: layout.mistake[NEW]})
         await asyncio.sleep(HOLD_S)
-        answer = await explain(cluster, NEW)
+        answer = _last_resort(await explain(cluster, NEW))
         while (commands := shell.changing_commands(answer.do)) and len(codes) < _MAX_REMEDIES:
             story = "\n".join([f"seed {seed}, {layout.name}: {answer.verdict}", *answer.do])
             codes.append(str(answer.code))
@@ -59,7 +60,7 @@ async def follow_remedies(seed):
             if next_answer.verdict == answer.verdict:
                 faults.append("the cause is still the same")
             assert not faults, "\n".join([story, *faults, f"{before=}", f"{after=}"])
-            answer = next_answer
+            answer = _last_resort(next_answer)
         if "new rack" in layout.name and "create a second BGPPeer" in "".join(answer.do):
             codes.append(str(answer.code))
             cluster.change(PEER_FOR_EACH_RACK)
@@ -67,6 +68,13 @@ async def follow_remedies(seed):
             assert cluster.router.sessions.keys() == {*NODES}
             assert (await fates(cluster))[_KEY].answers
     return codes
+
+
+def _last_resort(answer):
+    """Keep one of two remedies: after that for the new Service comes one for another team's."""
+    lines = [*answer.do]
+    taking = [at for at, line in enumerate(lines) if "will reach" in line]
+    return replace(answer, do=lines[taking[-1] :]) if taking else answer
 
 
 async def fates(cluster):

@@ -119,9 +119,13 @@ def no_endpoint(snapshot: Snapshot, service: Service) -> Finding:
             fix=kubectl.inspect_pod(ref, container=container, problem=reason),
         )
     selector = ",".join(f"{key}={value}" for key, value in service.selector)
-    fix = command("kubectl", "get", "-n", service.key.namespace, "pods", "--show-labels")
-    entry = of_services.NO_ENDPOINT if selector else of_services.NO_SELECTOR
-    return entry(service=service.key, selector=selector, fix=fix)
+    listing = ("kubectl", "get", "-n", service.key.namespace)
+    if not selector:
+        label = f"kubernetes.io/service-name={service.key.name}"
+        fix = command(*listing, "endpointslices", "-l", label)
+        return of_services.NO_SELECTOR(service=service.key, fix=fix)
+    fix = command(*listing, "pods", "--show-labels")
+    return of_services.NO_ENDPOINT(service=service.key, selector=selector, fix=fix)
 
 
 def service_not_selected(

@@ -18,7 +18,7 @@ from ferrolb.diagnostics.explain.steps import (
     Stage,
     Step,
 )
-from ferrolb.diagnostics.report import Severity, command
+from ferrolb.diagnostics.report import Severity, command, name_some
 from ferrolb.model import Endpoints, Port
 
 if TYPE_CHECKING:
@@ -67,6 +67,7 @@ class Trace:
     ) -> None:
         decisions = examination.decisions
         self._snapshot = decisions.snapshot
+        self._faults = decisions.faults
         self._service = service
         self._ip = ip
         self._pod_nodes = self._snapshot.endpoints.get(service.key, Endpoints()).nodes
@@ -107,9 +108,12 @@ class Trace:
         entry = of_requests.PROBES_UNANSWERED
         if self.probes.controls:
             entry = of_requests.PROBES_END_AT_NODE
+        elif self._are_pod_nodes_failing:
+            entry = of_requests.PROBES_END_AT_POD_NODE
         elif self._are_pods_silent:
             entry = of_requests.PROBES_END_AT_POD
-        return entry.with_values(self._values())
+        looks = [command("ferrolb", "explain", "node", node) for node in sorted(self._pod_nodes)]
+        return entry.with_values(self._values() | {"fix": looks[:_MAX_HOSTS]})
 
     def why_not_connected(self) -> Finding | None:
         """Return where the test connection was lost, with a command that decides the question."""
@@ -187,6 +191,8 @@ class Trace:
         probes = self.probes
         if probes.silent and probes.controls:
             return self._silence_result()
+        if probes.silent and self._are_pod_nodes_failing:
+            return Result.FAILS
         if self._is_intermittent:  # the way to one Pod may be broken, while probes reach the others
             return Result.UNKNOWN
         return Result.OK if probes.forwarding.issuperset(self.nodes) else Result.UNKNOWN
@@ -209,7 +215,16 @@ class Trace:
     @property
     def _are_pods_silent(self) -> bool:
         """Whether the Service is silent through nodes that forward to other Services' Pods."""
-        return bool(self.probes.silent & self.probes.forwarding) and not self.probes.controls
+        has_other_cause = self.probes.controls or self._are_pod_nodes_failing
+        return bool(self.probes.silent & self.probes.forwarding) and not has_other_cause
+
+    @property
+    def _are_pod_nodes_failing(self) -> bool:
+        """Whether the forwarding check has found fault with every node that has one of its Pods."""
+        return bool(self._pod_nodes) and all(
+            any(fault.is_confirmed for fault in self._faults.get(node, ()))
+            for node in self._pod_nodes
+        )
 
     @cached_property
     def _arrival_fault(self) -> Entry | None:
@@ -270,4 +285,21 @@ class Trace:
             "protocol": self._protocol,
             "resolution": f"arp host {ip}" if ip.version == 4 else "icmp6",
             "family": f"ipv{ip.version}",
+            "client": (self._client and self._client.source) or "CLIENT",
+            "next_hops": self._next_hops_advice(),
+            "elsewhere": self._elsewhere_advice(),
         }
+
+    def _next_hops_advice(self) -> str:
+        if not self._routing:
+            return ""
+        return of_requests.COMPARE_NEXT_HOPS.format(
+            nodes=name_some(sorted(self._routing)), family=f"ipv{self._ip.version}", ip=self._ip
+        )
+
+    def _elsewhere_advice(self) -> str:
+        """Return the advice to use the nodes through which this very Service answers, if any."""
+        if not (self.probes.silent and self.probes.answering):
+            return ""
+        text = of_requests.ANNOUNCE_ELSEWHERE.format(nodes=name_some(sorted(self.probes.answering)))
+        return text + (of_requests.OWN_GUESTS if self.probes.silent <= self._pod_nodes else "")

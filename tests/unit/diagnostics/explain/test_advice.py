@@ -6,6 +6,7 @@ import pytest
 from tests.fakes.memory_api import merge
 from tests.support.cluster import advertisement, pool
 from tests.support.routing import bgp_ad, peer_object
+from tests.unit.diagnostics.explain.request_steps import SLICE
 from tests.unit.diagnostics.explain.saved_objects import OURS, obj, served, waiting
 from tests.unit.diagnostics.ui.saved_page import Saved
 
@@ -23,6 +24,8 @@ FULL = pool("lan", f"{IP}/32")
 PUBLIC = pool("public", "10.0.0.64/30", autoAssign=False)
 SSH, UDP = [{"port": 22}], [{"port": 80, "protocol": "UDP"}]
 WEB_PODS = {"app": "web"}
+
+POOL = "metallb.io/address-pool"
 
 
 def held(name, ip, annotations=(), namespace="default", **spec):
@@ -80,19 +83,46 @@ def test_a_misplaced_pool_that_is_open_to_all_has_a_side_effect(run):
 
 
 @pytest.mark.parametrize(
-    ("holder", "objects", "first"),
+    ("holder", "objects", "later"),
     [
-        ({}, [], f"this moves team/web to {FREE}"),
+        ({}, [], f"team/web to {FREE}: its clients at {IP} will reach default/new instead"),
         ({}, [FULL], "team/web has not asked for this address: add another address"),
         ({IPS: IP}, [], "agree with the owner of team/web on one value of " + KEY),
     ],
 )
-def test_the_first_remedy_is_for_getting_the_address(run, holder, objects, first):
+def test_the_first_remedy_leaves_another_team_alone(run, holder, objects, later):
     gone = merge(waiting("web"), {"spec": {"type": "ClusterIP"}})
     theirs = held("web", IP, {KEY: "secret", **holder}, "team")
     do = do_of(run, gone, *theirs, *objects, waiting("new", loadBalancerIP=IP, ports=SSH))
-    assert first in do[0]
+    assert (do[0], later in str(do[1:])) == ("# request another address", True)
+    commands = [line for line in do if line.startswith("# kubectl")]
+    assert objects or "service/new" in commands[0]
     assert (pasted(do), "secret" in str(do)) == ([], False)
+
+
+@pytest.mark.parametrize(
+    ("namespace", "asked", "is_moved"),
+    [("default", {}, True), ("team", {}, True), ("default", {POOL: "edge"}, False)],
+)
+def test_a_holder_that_has_not_asked_leaves_a_pool_that_was_set_aside(
+    run, namespace, asked, is_moved
+):
+    gone = merge(waiting("web"), {"spec": {"type": "ClusterIP"}})
+    new = merge(waiting("new"), {"metadata": {"annotations": {POOL: "edge"}}})
+    pools = [pool("lan", f"{FREE}/32"), pool("edge", f"{IP}/32", autoAssign=False)]
+    do = do_of(run, gone, *pools, *held("web", IP, asked, namespace), new)
+    assert (f"its clients at {IP} will reach default/new" in str(do)) is is_moved
+    commands = [line for line in do if line.startswith("# kubectl")]
+    assert not pasted(do)
+    assert ("service/web" in commands[0]) is (is_moved and namespace == "default")
+
+
+def test_a_service_without_a_selector_is_led_to_its_slices(run):
+    gone = merge(SLICE, {"endpoints": []})
+    objects = [*OURS, gone, merge(held("web", IP)[0], {"spec": {"selector": None}})]
+    do = json.loads(run(objects, "explain", "default/web", "-ojson").text)["do"]
+    assert do[0] == "kubectl get -n default endpointslices -l kubernetes.io/service-name=web"
+    assert "selector" not in str(do)
 
 
 @pytest.mark.parametrize(("app", "is_deleted"), [("web", True), ("other", False)])

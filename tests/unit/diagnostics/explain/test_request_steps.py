@@ -4,7 +4,8 @@ import json
 
 import pytest
 from tests.fakes.memory_api import merge
-from tests.support.cluster import node, pool
+from tests.support.cluster import advertisement, node, pool
+from tests.support.routing import peer_object
 from tests.unit.diagnostics.explain.backends import backend
 from tests.unit.diagnostics.explain.request_steps import (
     COMMANDS,
@@ -17,7 +18,17 @@ from tests.unit.diagnostics.explain.request_steps import (
     WEB,
     probed,
 )
-from tests.unit.diagnostics.explain.saved_objects import BARE, ETH0, FULL, OURS, facts, pod, served
+from tests.unit.diagnostics.explain.saved_objects import (
+    BARE,
+    DOWN,
+    ETH0,
+    ETH1,
+    FULL,
+    OURS,
+    facts,
+    pod,
+    served,
+)
 from tests.unit.diagnostics.ui.saved_page import Saved
 
 from ferrolb.diagnostics.explain import Symptom
@@ -162,3 +173,52 @@ def test_link_of_an_isolated_node_is_suspected_before_the_port(run, has_carrier,
     cut = facts("n2", unreached=[{"node": "n1"}], interfaces=[ETH0 | {"hasCarrier": has_carrier}])
     objects = [*OURS, node("n3"), pod("speaker", "n3"), *others, cut]
     assert advice in json.loads(run(objects, "status", "-ojson").text)["do"][0]
+
+
+def test_a_lost_connection_leads_to_the_route_back(connect):
+    explained, _ = connect(SOUND, error="no answer in 3 s", source="198.51.100.2")
+    assert explained.do[-1].endswith("ip route get 198.51.100.2")
+    assert "next hop" not in "".join(explained.do)
+
+
+def test_with_bgp_the_next_hops_are_compared_first(connect):
+    status = {"node": "n1", "serviceName": "web", "serviceNamespace": "default", "peers": ["r"]}
+    [layer2] = (each for each in OURS if each["kind"] == "ServiceL2Status")
+    routed = [
+        *(each for each in OURS if each["kind"] not in {"L2Advertisement", "ServiceL2Status"}),
+        layer2 | {"kind": "ServiceBGPStatus", "status": status},
+        advertisement() | {"kind": "BGPAdvertisement"},
+        merge(SERVICE, {"spec": {"externalTrafficPolicy": "Local"}}),
+        facts("n2", interfaces=[ETH1]),
+        facts(
+            "n1",
+            interfaces=[ETH1],
+            sessions=[DOWN | {"peer": "r", "address": "10.0.0.254", "isUp": True}],
+        ),
+        peer_object("r", address="10.0.0.254"),
+    ]
+    explained, _ = connect(routed, error="no answer in 3 s")
+    assert "no other next hop than n1" in explained.do[0]
+
+
+@pytest.mark.parametrize("pod_node", ["n1", "n2"])
+def test_a_node_whose_probes_pass_is_proposed(run, pod_node):
+    placed = SLICE | {"endpoints": [{"addresses": ["10.0.0.50"], "nodeName": pod_node}]}
+    text = run([*NO_OVERLAY, placed], "explain", "default/web").text
+    assert "or announce it from n2" in text
+    assert ("macvlan" in text) is (pod_node == "n1")
+
+
+@pytest.mark.parametrize("is_failing", [True, False])
+def test_the_pods_are_not_blamed_if_their_node_does_not_forward(run, is_failing):
+    *objects, of_n2 = probed({"silent": [WEB], "answered": [DB]}, {"silent": [WEB]})
+    fault = " *avoided:probes:eth0:0.100000000:" if is_failing else ""
+    gossip = {
+        "port": 7946,
+        "forwardingCheck": "move",
+        "mark": f"ferrolb/1 #3 +report +serve{fault}",
+    }
+    lanes = json.loads(of_n2["status"]["conditions"][0]["message"])["lanes"]
+    text = run([*objects, facts("n2", lanes=lanes, gossip=gossip)], "explain", "default/web").text
+    assert ("all on n2, where traffic is not forwarded" in text) is is_failing
+    assert ("targetPort" in text) is not is_failing

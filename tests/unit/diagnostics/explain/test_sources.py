@@ -50,7 +50,7 @@ def advice(tmp_path):
 @pytest.mark.parametrize("words", ["explain default/new", "explain pool lan", "status"])
 @pytest.mark.parametrize(("marks", "source"), SOURCES)
 def test_a_full_pool_is_extended_in_its_source(advice, marks, source, words):
-    objects = [*FULL, waiting("new")]
+    objects = FULL if words == "status" else [*FULL, waiting("new")]
     assert "kubectl edit" in "\n".join(advice(objects, *words.split()))
     text = "\n".join(advice(marked(objects, "IPAddressPool", marks), *words.split()))
     assert f"IPAddressPool lan comes from {source}" in text

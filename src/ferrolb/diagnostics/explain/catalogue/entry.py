@@ -100,6 +100,8 @@ class Offer:
     """Like `Run`, for commands whose side effect depends on the cluster: `fix` is a `Remedy`."""
 
     otherwise: str | ByHand | ForNodes = ""
+    value: str = "fix"
+    """The name of the finding's value, for a second offer in one finding."""
 
 
 type Step = str | ByHand | ForNodes | Look | Run | Offer
@@ -342,13 +344,17 @@ def _second_object(ref: ObjectRef, what: str, split: Split) -> tuple[str, ...]:
     )
 
 
+def _value_of(step: Run | Offer) -> str:
+    return step.value if isinstance(step, Offer) else "fix"
+
+
 def _lines(step: Step, values: Mapping[str, object]) -> tuple[str, ...]:
     match step:
         case ForNodes(what) if (split := cast("Split", values["split"])).others:
             return _second_object(cast("ObjectRef", values["ref"]), _fill(what, values), split)
         case ByHand(what) | ForNodes(what):
             return (kubectl.edit(cast("ObjectRef", values["ref"]), _fill(what, values)),)
-        case Run(_, otherwise) | Offer(otherwise) if not values["fix"]:
+        case Run(_, otherwise) | Offer(otherwise) if not values.get(_value_of(step)):
             return _lines(otherwise, values)
         case Look() | Run(Harmless()):
             return tuple(_items(values["fix"]))
@@ -356,7 +362,7 @@ def _lines(step: Step, values: Mapping[str, object]) -> tuple[str, ...]:
             return commented_out(_fill(str(side_effect), values), *_items(values["fix"]))
         case Offer():
             opening = "alternatively, this" if values["or"] else "this"
-            return cast("Remedy", values["fix"]).lines(opening)
+            return cast("Remedy", values[step.value]).lines(opening)
         case _:
             text = _fill(step, values)
             return (advice(text),) if text else ()

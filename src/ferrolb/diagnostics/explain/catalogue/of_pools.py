@@ -39,7 +39,9 @@ NO_FREE_ADDRESS = Entry(
     remedy="Add addresses, or request another pool.",
 )
 REQUESTED_POOL_FULL = NO_FREE_ADDRESS.variant(
-    "pool {pool:q} is full, and the Service asks for that pool", *_ADD_ADDRESSES
+    "pool {pool:q} is full, and the Service asks for that pool",
+    *_ADD_ADDRESSES,
+    Offer(value="taking"),
 )
 NONE_LEFT = NO_FREE_ADDRESS.variant(
     "pool {pool:q} has no address left for it: {why}", *_ADD_ADDRESSES

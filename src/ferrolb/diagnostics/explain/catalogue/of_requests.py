@@ -16,6 +16,13 @@ _ASK_ROUTER: Final = (
     "check the route and its next hop on each router, with FRR: show bgp {family} unicast {ip}"
 )
 
+COMPARE_NEXT_HOPS: Final = (
+    "first check that each router has no other next hop than {nodes}, such as another cluster. "
+    "With FRR: show bgp {family} unicast {ip}"
+)
+ANNOUNCE_ELSEWHERE: Final = "or announce it from {nodes}, by the nodeSelectors of its advertisement"
+OWN_GUESTS: Final = ". A node cannot reach an endpoint on its own macvlan"
+
 _IN_NODE: Final = "the Pod network, the firewall or service proxy there, or a NetworkPolicy"
 _IN_POD: Final = "a wrong targetPort, a program that does not listen, or a NetworkPolicy"
 _IN_EITHER: Final = "the Pod network, a firewall on the nodes, targetPort, or a NetworkPolicy"
@@ -40,6 +47,13 @@ PROBES_END_AT_NODE = PROBES_UNANSWERED.variant(
     "probes through {node:some} get no answer, unlike those through {others:some}. "
     "Likely causes: " + _IN_NODE,
     *PROBES_UNANSWERED.do,
+    "{elsewhere}",
+)
+PROBES_END_AT_POD_NODE = PROBES_UNANSWERED.variant(
+    "its Pods answer no probe, and are all on {pod_nodes:some}, where traffic is not forwarded. "
+    "Likely causes: the firewall or the Pod network there",
+    Look(),
+    "repair that node, or run the Pods on another",
 )
 PROBES_END_AT_POD = PROBES_UNANSWERED.variant(
     "its Pods answer no probe through {node:some}, unlike those of other Services. "
@@ -73,7 +87,7 @@ OTHER_MAC = NOT_CONNECTED.variant(
     "run here, and try again: ip neighbour flush to {ip}",
     "if that MAC address returns, find it in the switch",
 )
-LOST_WITH_PROBES = NOT_CONNECTED.variant("{probes}" + _FAILED, *PROBES_UNANSWERED.do)
+LOST_WITH_PROBES = NOT_CONNECTED.variant("{probes}" + _FAILED, *PROBES_UNANSWERED.do, "{elsewhere}")
 REFUSED = NOT_CONNECTED.variant(
     "from here {result}. Either its Pods do not listen on targetPort, or a firewall rejects it",
     _WATCH_PODS,
@@ -106,7 +120,13 @@ _READ_CLIENT: Final = (
     "if you see no SYN, it is lost before the node. If you see only SYNs, they are lost in the "
     "node or Pod. If you see a SYN-ACK, it is lost on the way back"
 )
-LOST = NOT_CONNECTED.variant(NOT_CONNECTED.text, _WATCH_CLIENT, _READ_CLIENT)
+LOST = NOT_CONNECTED.variant(
+    NOT_CONNECTED.text,
+    "{next_hops}",
+    _WATCH_CLIENT,
+    _READ_CLIENT,
+    "to see the way back, which a VPN may have taken over, run there: ip route get {client}",
+)
 LOST_UNASKED = NOT_CONNECTED.variant(
     "from here {result}, and no host has asked {node:some} for it by {protocol}", *LOST.do
 )

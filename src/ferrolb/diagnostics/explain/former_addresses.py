@@ -42,7 +42,13 @@ def recent_losses(decisions: Decisions) -> list[Loss]:
     """Return the losses of the last hour, the newest first."""
     snapshot = decisions.snapshot
     ages = {(freed.service, freed.ip): -freed.at for freed in decisions.freed}
-    for key in snapshot.events.keys() & snapshot.services.keys():
+    cleared = {
+        key
+        for key, events in snapshot.events.items()
+        for event in events
+        if event.get("reason") == LOSS_REASON
+    }
+    for key in cleared & snapshot.services.keys():
         for loss in _losses_in_events(decisions, snapshot.services[key]):
             ages.setdefault((loss.key, loss.ip), loss.age_s)
     losses = (
@@ -129,10 +135,9 @@ def _why(decisions: Decisions, loss: Loss) -> str:
                     "no pool had that address any more" if is_unlisted else texts.loss_in(message)
                 )
     assignments = dated_messages(snapshot, service, "IPAllocated")
-    refusals = dated_messages(snapshot, service, "AllocationFailed")
     releases = dated_messages(snapshot, service, "IPReleased")
     # without any event of that time, the one that says why may be missing too
-    is_known = any(age <= loss.age_s + _SLACK_S for age, _ in (*assignments, *refusals, *releases))
+    is_known = any(age <= loss.age_s + _SLACK_S for age, _ in (*assignments, *releases))
     return "the Service asked for other addresses, or another pool" if is_known else ""
 
 

@@ -9,6 +9,7 @@ venv=$PWD/build/python-$1
 
 tests=(
   tests/unit/{cli,platform,vip} tests/unit/diagnostics/{explain,history,ui} tests/unit/speaker/test_loaded.py
+  tests/programs/test_{host_guard,silent_carriers}.py
   tests/integration/test_{explain,extras,input,migrate,plan,pod_logs,status_watch,ui,workstation}.py
 )
 

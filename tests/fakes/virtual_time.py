@@ -2,10 +2,10 @@
 
 import asyncio
 import selectors
-import socket
 from collections.abc import Coroutine
-from ipaddress import ip_address
 from typing import Any, override
+
+from tests.fakes.host_guard import host_off_limits
 
 
 class _Selector(selectors.SelectSelector):
@@ -22,7 +22,7 @@ class _Selector(selectors.SelectSelector):
 
 
 class VirtualLoop(asyncio.SelectorEventLoop):
-    """Use only without I/O: what comes from outside would come too late."""
+    """It refuses sockets and processes: what comes from outside would come too late."""
 
     def __init__(self) -> None:
         self._virtual = _Selector()
@@ -40,11 +40,18 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         return super().call_at(when, callback, *args, context=context)
 
     @override
-    async def sock_connect(self, sock, address):
-        """Send nothing beyond loopback: the made-up nodes and Pods of tests are silent."""
-        if sock.family != socket.AF_UNIX and not ip_address(address[0]).is_loopback:
-            await self.create_future()
-        await super().sock_connect(sock, address)
+    def run_forever(self):
+        with host_off_limits():
+            super().run_forever()
+
+    @override
+    def run_in_executor(self, executor, func, *args):
+        """Use no thread, which would escape both the clock and the guard."""
+
+        async def call():
+            return func(*args)
+
+        return self.create_task(call())
 
 
 def run_virtual[T](main: Coroutine[Any, Any, T]) -> T:

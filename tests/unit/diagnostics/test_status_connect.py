@@ -43,7 +43,8 @@ def test_the_headline_is_what_was_seen(tmp_path, error, ranges, status, verdict)
     assert answer.exit_status() == status
 
 
-def test_silent_services_are_tried_a_bounded_number_at_a_time():
+def test_silent_services_are_tried_a_bounded_number_at_a_time(monkeypatch):
+    monkeypatch.setattr("ferrolb.diagnostics.collect.connecting.source_for", lambda *_: None)
     count, progress = 2 * AT_ONCE + 1, []
     fields = {"ports": (Port("TCP", 80), Port("TCP", 81)), "ingress": (Ingress(ip=ip_address(IP)),)}
     services = [Service(key=ServiceKey("shop", str(n)), **fields) for n in range(count)]

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import Counter, defaultdict
-from contextvars import ContextVar
+from contextvars import Context, ContextVar
 from ipaddress import ip_address, ip_interface
 
 from tests.fakes.memory_clients import Access
@@ -59,6 +59,8 @@ class Host:
         """No packet passes, although the interfaces have a carrier."""
         self.blocked_ports = set()
         """The same for the interfaces with these names."""
+        self.blocked_hosts = set()
+        """Its firewall drops the IP packets from and to these hosts, but no ARP or NDP."""
         self.is_killed = False
         """Its program reaches nobody, but the kernel answers."""
         self.awaits_arp = False
@@ -137,7 +139,7 @@ class Host:
                 return None
         for host in self.network.hosts.values():
             if any(ip in interface.addresses for interface in host.plugged()):
-                return host
+                return None if host in self.blocked_hosts else host
         return None
 
 
@@ -165,7 +167,9 @@ class Network:
         return [(host, one) for host in self.hosts.values() for one in host.plugged()]
 
     def carry(self, segment, frame, *, sender=None):
-        asyncio.get_running_loop().call_later(DELAY_S, self._deliver, segment, frame, sender)
+        """The frame belongs to no host, and so arrives even if its sender is paused."""
+        loop = asyncio.get_running_loop()
+        loop.call_later(DELAY_S, self._deliver, segment, frame, sender, context=Context())
 
     def _deliver(self, segment, frame, sender):
         kernels = dict(self.strangers_on[segment])

@@ -20,8 +20,8 @@ PASSING_ENDS_S = 5.0
 NEWS_S = 2.0
 """After its link has returned, a node waits so long for another speaker."""
 
-_HARMLESS = (Kind.UPDATE, Kind.UPGRADE, Kind.CRASH, Kind.API, Kind.CONTROLLER)
-_LINK_LOSSES = (Kind.CUT, Kind.CABLE, Kind.SWITCH)
+_HARMLESS = (Kind.UPDATE, Kind.UPGRADE, Kind.CRASH, Kind.API, Kind.CONTROLLER, Kind.BLOCK)
+_SILENCES = (Kind.CUT, Kind.CABLE, Kind.SWITCH, Kind.PAUSE, Kind.SUSPEND)
 _CLIENTS = (Fault.CACHED_CLIENT, Fault.NEW_CLIENT)
 
 
@@ -71,14 +71,14 @@ def _should_be_kept(breach, world):
 
 
 def _is_short_fault(step):
-    return step.kind in _LINK_LOSSES and step.seconds < SHORT_FAULT_S
+    return step.kind in _SILENCES and step.seconds < SHORT_FAULT_S
 
 
 def _has_stopped_drained(world, node):
     """Return whether a node's speaker knew of a cordon or maintenance at each of its stops."""
     stops = [span.began for span in _today(world, node, Trouble.NO_SPEAKER)]
     marks = _today(world, node, Trouble.CORDONED, Trouble.MAINTENANCE)
-    may_be_blind = any(step.kind in (Kind.API, *_LINK_LOSSES) for step in world.steps_today)
+    may_be_blind = any(step.kind in (Kind.API, *_SILENCES) for step in world.steps_today)
     is_marked = all(any(mark.began < stop < mark.ended for mark in marks) for stop in stops)
     return is_marked and not may_be_blind
 

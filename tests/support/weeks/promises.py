@@ -4,6 +4,7 @@
 2. No connection waits 20 s for an answer or a reset, if a speaker could end the wait.
 """
 
+from tests.support.weeks.machines import Trouble
 from tests.support.weeks.story import Way
 
 from ferrolb.platform import clock
@@ -67,17 +68,21 @@ class Moves:
         return self._world.machines[connection.node].is_silent
 
     def _fit_nodes(self):
-        """Return those that serve, have a speaker, and are not in maintenance unless all are.
+        """Return those that serve, run a speaker, and are not in maintenance unless all are.
 
         The second set lacks the nodes whose Pods all terminate.
         """
         world = self._world
         if self._workload.created_at is None or _lacks_router(world, self._workload):
             return (set(), set())
-        able = {node for node in world.serving(self._workload) if node in world.cluster.tasks}
+        able = set(filter(self._has_speaker, world.serving(self._workload)))
         marked = set(filter(world.is_in_maintenance, able))
         ready = set(filter(self._has_ready_pod, able))
         return (able - marked or able, ready - marked or ready)
+
+    def _has_speaker(self, node):
+        world = self._world
+        return node in world.cluster.tasks and not world.machines[node].has(Trouble.PAUSED)
 
     def _has_ready_pod(self, node):
         pods = self._world.kubernetes.backends(self._workload, node)

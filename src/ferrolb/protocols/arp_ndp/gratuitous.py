@@ -64,6 +64,7 @@ class GratuitousSchedule:
         self._first: DueQueue[Target] = DueQueue()
         self._later: DueQueue[Target] = DueQueue()
         self._rounds_left: dict[Target, int] = {}
+        self._bursts: dict[tuple[int, int], set[bytes]] = {}  # by interface and address length
         self._refreshes: DueQueue[bytes] = DueQueue()
         self._repeats_from = float("-inf")
         self._phase = 0.0
@@ -79,6 +80,21 @@ class GratuitousSchedule:
             self._later.discard(target)
             self._first.set(target, now)
             self._rounds_left[target] = ROUNDS
+            index, packed = target
+            self._bursts.setdefault((index, len(packed)), set()).add(packed)
+
+    def burst_size(self, target: Target) -> int:
+        """Return how many addresses of its IP version are in a burst on a target's interface.
+
+        It is 0 for a single announcement.
+        """
+        index, packed = target
+        burst = self._bursts.get((index, len(packed)), ())
+        return len(burst) if packed in burst else 0
+
+    def is_first(self, target: Target) -> bool:
+        """Return whether the next announcement is the first of its burst."""
+        return self._rounds_left[target] == ROUNDS
 
     def once(self, target: Target, *, now: float) -> None:
         """Schedule one announcement of an address on an interface, unless one is pending."""
@@ -106,6 +122,11 @@ class GratuitousSchedule:
         self._first.discard(target)
         self._later.discard(target)
         self._rounds_left.pop(target, None)
+        index, packed = target
+        if burst := self._bursts.get((index, len(packed))):
+            burst.discard(packed)
+            if not burst:
+                del self._bursts[index, len(packed)]
 
     def start_refreshing(self, ip: bytes, *, now: float) -> None:
         """Announce the address periodically from now on, staggered against the others."""
@@ -160,7 +181,7 @@ class GratuitousSchedule:
         if self._rounds_left[target]:
             self._later.set(target, now + ROUND_INTERVAL_S)
         else:
-            del self._rounds_left[target]
+            self.stop(target)
         return target
 
     def _pop(self, queue: DueQueue[Target], now: float) -> Target | None:

@@ -81,7 +81,7 @@ def test_a_speaker_of_0_5_that_goes_on_probing_never_meets_twelve_silent_rounds(
     assert "-" * 12 not in "".join("+" if any(answers) else "-" for answers in rounds)
 
 
-def test_the_budget_grows_with_more_than_three_addresses():
+def test_the_budget_grows_with_more_than_seven_addresses():
     budget = ArpBudget()
     budget.addresses = 10
     assert [taken(budget, is_probe=kind) for kind in (True, False)] == [30, 30]
@@ -113,8 +113,8 @@ def test_a_claim_is_answered_only_while_there_is_room():
     assert announcer.on_frame(1, claim, now=60.0).reply is not None
 
 
-def test_the_fourth_address_is_the_first_that_raises_the_limit():
-    for addresses, frames in (3, 11), (4, 4 * 6):
+def test_the_eighth_address_is_the_first_that_raises_the_limit():
+    for addresses, frames in (7, 11), (8, 8 * 6):
         budget = ArpBudget()
         budget.addresses = addresses
         assert sum(taken(budget, is_probe=kind) for kind in (True, False)) == frames

@@ -49,6 +49,7 @@ RESTING = (BGP, GRACEFUL, MAINTENANCE)
 INTERNAL = spec(PEER, myASN=ASN)
 FAILOVER_S = 3
 PATIENT = flags("gossip", failover_time_s=FAILOVER_S)
+N1_ROUTES = "frr *metallb-n1 *prefixes"
 THREE = ("n1", "n2", "n3")
 
 
@@ -181,14 +182,11 @@ async def test_each_session_returns_with_its_route_after_the_routers_restart(ret
 
 
 @in_virtual_time
-async def test_only_the_router_that_has_lost_the_other_node_gets_a_backup():
-    second = spec("BGPPeer s", myASN=64500, peerASN=ASN, peerAddress="10.0.7.7")
-    async with running(SPEAKERS, BGP, MAINTENANCE, second, for_s=0) as cluster:
-        router = cluster.add_router("10.0.7.7", asn=ASN)
-        await asyncio.sleep(REPORT_S)
-        router.refuse("n2")
-        await asyncio.sleep(1)
-        assert router.routes_to(f"{IP}/32")["n1"].origin is Origin.INCOMPLETE
+async def test_a_dead_router_beside_a_working_one_does_not_hold_up_a_maintenance():
+    dead = spec("BGPPeer s", myASN=64500, peerASN=ASN, peerAddress="10.0.7.7")
+    async with running(SPEAKERS, BGP, dead) as cluster:
+        cluster.change(MAINTENANCE)
+        assert "event Node n1 Normal addressesHandedOver" in await cluster.after(REPORT_S)
         assert sent_by(cluster) is None
 
 
@@ -245,23 +243,58 @@ async def test_a_summary_is_normal_if_one_service_needs_it():
         assert sent_by(cluster, prefix="10.0.0.0/24") == "normal"
 
 
-@pytest.mark.parametrize(
-    ("patch", "wanted", "unwanted"),
-    [
-        ({}, "asPathPrepend=1", "localPref"),
-        (spec(ROUTES, asPathPrepend=10), "asPathPrepend=10", "localPref"),
-        (INTERNAL, "localPref=1", "asPathPrepend"),
-    ],
-)
+# With frr-k8s, which cannot mark a backup
+
+
+@pytest.mark.parametrize("peer", [{}, INTERNAL], ids=["eBGP", "iBGP"])
 @in_virtual_time
-async def test_frr_k8s_marks_a_backup_without_the_origin(patch, wanted, unwanted):
-    async with running(SPEAKERS, FRR_K8S, MAINTENANCE, patch, for_s=2 * REPORT_S) as cluster:
-        assert "frr *metallb-n1 *prefixes" not in await cluster.after(0)
+async def test_frr_k8s_gets_no_route_while_the_other_speaker_is_replaced(peer):
+    async with running(SPEAKERS, FRR_K8S, MAINTENANCE, peer, for_s=2 * REPORT_S) as cluster:
+        await cluster.after(0)
         await cluster.stop("n2")
-        seen = await cluster.after(REPORT_S)
-        assert "frr *metallb-n1 *community=65535:0" in seen
-        assert f"frr *metallb-n1 *{wanted}" in seen
-        assert f"frr *metallb-n1 *{unwanted}" not in seen
+        assert N1_ROUTES not in await cluster.after(15)
+        await cluster.stop("n1")
+        cluster.start("n1")
+        assert N1_ROUTES not in await cluster.after(15)
+        cluster.start("n2")
+        assert N1_ROUTES not in await cluster.after(15)
+
+
+@pytest.mark.parametrize("has_stopped", [False, True])
+@in_virtual_time
+async def test_frr_k8s_gets_a_normal_route_when_the_other_node_dies(has_stopped):
+    async with running(SPEAKERS, FRR_K8S, MAINTENANCE, PATIENT, for_s=2 * REPORT_S) as cluster:
+        await cluster.after(0)
+        if has_stopped:
+            await cluster.stop("n2")
+        cluster["n2"].is_cut = True
+        assert N1_ROUTES not in await cluster.after(FAILOVER_S - 1)
+        seen = await cluster.after(2)
+        assert N1_ROUTES in seen
+        assert "frr *65535:0" not in seen
+
+
+@in_virtual_time
+async def test_frr_k8s_gets_the_route_of_a_service_that_the_absent_speaker_never_had():
+    async with running(
+        SPEAKERS, FRR_K8S, MAINTENANCE, TWO_ADDRESSES, for_s=2 * REPORT_S
+    ) as cluster:
+        await cluster.stop("n2")
+        await cluster.after(1)
+        cluster.change(service("www"), assigned(SECOND, SECOND_IP))
+        seen = await cluster.after(15)
+        assert f"{N1_ROUTES}*{SECOND_IP}/32" in seen
+        assert f"{N1_ROUTES}*{IP}/32" not in seen
+
+
+@in_virtual_time
+async def test_frr_k8s_keeps_its_route_until_the_other_speaker_is_back():
+    async with running(SPEAKERS, FRR_K8S, for_s=2 * REPORT_S) as cluster:
+        await cluster.stop("n2")
+        cluster.change(MAINTENANCE)
+        assert N1_ROUTES in await cluster.after(15)
+        cluster.start("n2")
+        assert N1_ROUTES not in await cluster.after(15)
 
 
 # A dead node

@@ -7,6 +7,8 @@ beats all three, so a node withholds its route wherever there is no doubt.
 After a router's restart, a backup carries the traffic if its node reconnects first. If several
 nodes send backups, they change to normal routes one after the other. Both can break connections. A
 summary is a backup only if the routes of all its Services are.
+
+Speakers with frr-k8s send none. It cannot set ORIGIN, and FRR keeps an absent speaker's routes.
 """
 
 from __future__ import annotations
@@ -25,7 +27,7 @@ type Routes = Mapping[str, tuple[Route, ...]]
 """A Service's routes, by name of the BGPPeer."""
 
 LOCAL_PREF: Final = 1
-"""The least that frr-k8s can send. It also beats the 0 of a speaker that is stopping."""
+"""It beats the 0 of a speaker that is stopping."""
 
 
 def with_backups(routes: Routes, normal: Routes, rivals: Collection[BgpAdvertisement]) -> Routes:
@@ -37,12 +39,10 @@ def with_backups(routes: Routes, normal: Routes, rivals: Collection[BgpAdvertise
 
 
 def _backup(route: Route, rivals: Collection[BgpAdvertisement]) -> Route:
-    by_field = max((each.as_path_prepend for each in rivals), default=0)
     return replace(
         route,
         communities=route.communities | {GRACEFUL_SHUTDOWN},
         local_pref=LOCAL_PREF,
-        prepend=max(route.prepend, by_field, *(each.prepend for each in rivals)),
-        as_path_prepend=max(route.as_path_prepend, by_field),
+        prepend=max([route.prepend, *(max(each.prepend, each.as_path_prepend) for each in rivals)]),
         is_backup=True,
     )

@@ -23,7 +23,7 @@ from ferrolb.decisions.election import METALLB_RULES
 from ferrolb.model import NodeName
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Callable, Collection, Mapping
 
     from ferrolb.decisions.announce.decision import Withhold
     from ferrolb.decisions.announce.sharers import Sharers
@@ -99,6 +99,7 @@ class RouteElection(NamedTuple):
         *,
         links: RouterLinks = ALL_LINKS,
         previous: Advertise | None = None,
+        may_await: Callable[[frozenset[NodeName]], bool] | None = None,
         now: float = 0.0,
     ) -> Advertise | Withhold:
         """Return the routes of `node`, whose configuration is `bgp`; see `decide_routes`.
@@ -106,6 +107,9 @@ class RouteElection(NamedTuple):
         Those that it would withhold if the routers had all routes that are in doubt are backups.
         A normal route stays so until pings have shown that an unheard node lives: if that is dead,
         the change and its reversal would each move connections.
+
+        A caller that sends no backups passes `may_await`, which tells whether the routes may stay
+        withheld for these nodes in doubt. If not, they are normal routes.
         """
         is_announcing = node in self.announcers
         given = partial(
@@ -121,6 +125,10 @@ class RouteElection(NamedTuple):
             return needed
         awaited = (hoped.replacements - needed.replacements) or hoped.replacements
         awaited = awaited or links.restarting & endpoints.nodes
+        if may_await is not None:
+            if hoped.replacements and not may_await(awaited):
+                return needed
+            return replace(hoped, replacements=hoped.replacements | awaited)
         replacements = needed.replacements | awaited
         is_unasked = {links.doubts.get(name) for name in awaited} == {Doubt.UNHEARD}
         if is_unasked and previous is not None and not previous.awaited:

@@ -48,9 +48,6 @@ _NONE: Final = "<nil>"
 _MAX_TIME_S: Final = 2**16 - 1
 """The longest timer value that FRR accepts. One invalid line keeps it from loading all others."""
 
-_MAX_PREPEND: Final = 10
-"""The highest `asPathPrepend` that the CRD of frr-k8s accepts."""
-
 _BFD_DEFAULTS: Final = {"receiveInterval": 300, "transmitInterval": 300, "echoInterval": 50}
 """FRR's default BFD intervals, in ms."""
 
@@ -197,19 +194,19 @@ def _to_advertise_field(peer: BgpPeer, routes: _Routes) -> JsonObject:
     if routes:
         allowed["prefixes"] = [text for text, _ in routes]
     found: JsonObject = {"allowed": allowed}
-    is_external = peer.is_external_in_frr_k8s
-    preferring = [each for each in routes if not (is_external and each[1].is_backup)]
     by_preference = _group_prefixes(
-        preferring, lambda route: [route.local_pref] if route.local_pref else []
+        routes, lambda route: [route.local_pref] if route.local_pref else []
     )
     if by_preference:
         found["withLocalPref"] = [
             {"localPref": preference, "prefixes": by_preference[preference]}
             for preference in sorted(by_preference)
         ]
-    by_count = _group_prefixes(routes, _prepending)
+    by_count = _group_prefixes(
+        routes, lambda route: [route.as_path_prepend] if route.as_path_prepend else []
+    )
     # frr-k8s would prepend for iBGP too, and the router drops such a path as a loop.
-    if by_count and is_external:
+    if by_count and peer.is_external_in_frr_k8s:
         found["withAsPathPrepend"] = [
             {"asPathPrepend": count, "prefixes": by_count[count]} for count in sorted(by_count)
         ]
@@ -222,12 +219,6 @@ def _to_advertise_field(peer: BgpPeer, routes: _Routes) -> JsonObject:
             for community in sorted(by_community)
         ]
     return found
-
-
-def _prepending(route: Route) -> list[int]:
-    """frr-k8s cannot set ORIGIN, so a backup has a longer path instead."""
-    count = min(route.as_path_prepend + route.is_backup, _MAX_PREPEND)
-    return [count] if count else []
 
 
 def _group_prefixes[Key: (int, str)](

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import addresses_of, service_key
@@ -29,6 +30,9 @@ if TYPE_CHECKING:
     from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.members.component import OtherSpeakers
     from ferrolb.speaker.shared import Shared
+
+NEW_ADDRESS_AGE: Final = timedelta(hours=1)
+"""How long the first speakers may start after an address's assignment, and still probe it."""
 
 
 class Layer2:
@@ -190,6 +194,7 @@ class Layer2:
         """At startup, seed the failover state with the nodes that ServiceL2Status objects name."""
         watches = self._shared.watches
         machine = self._speakers.failover.machine
+        machine.services.is_new = self._is_new
         for status in watches.l2_statuses.values():
             if status.labels is None or not status.status.node:
                 continue
@@ -206,6 +211,18 @@ class Layer2:
                     is_pinned=status.labels.is_pinned,
                     now=self._shared.now(),
                 )
+
+    def _is_new(self, key: ServiceKey) -> bool:
+        """Return whether a Service's addresses are unused if they have no record.
+
+        Other speakers may have left no status, and an old status may have been deleted.
+        """
+        watches = self._shared.watches
+        obj = watches.services.get(key)
+        if obj is None or obj.assigned_at is None or watches.l2_statuses.is_absent:
+            return False
+        is_recent = datetime.now(UTC) - obj.assigned_at < NEW_ADDRESS_AGE
+        return is_recent and not self._speakers.failover.machine.is_plain
 
     async def advance_own_services(self) -> None:
         """At startup, move the Services that this node will probably announce to the queue's front.

@@ -55,7 +55,7 @@ def test_a_taken_address_is_replaceable_from_the_second_answer_and_announced_onc
     world.run(70)
     assert world.moves == []
     del world.hosts[ip]
-    assert time_to_move(world, ip, within_s=31) <= 30.1
+    assert time_to_move(world, ip, within_s=4) <= 3.3
     assert reported(world) == {}
 
 

@@ -37,12 +37,10 @@ _AWAIT_READY: Final = (
 def running_lab(options: LabOptions) -> Iterator[Lab]:
     """Run a lab until the block ends. If the block fails, keep the logs and say where they are.
 
-    Its speakers have the default failover time, unless a flag sets one.
-
     Raises:
         LabError: the lab does not start.
     """
-    with Lab.up(replace(options, has_fast_failover=False)) as lab:
+    with Lab.up(options) as lab:
         try:
             yield lab
         except Exception:

@@ -296,9 +296,9 @@ def test_failover_by_kill_is_within_the_bound_and_traffic_goes_on(cluster, judge
     judge.fault("kill", owner)
     judge.fault("port-down", owner)
     try:
-        wait_until(
+        wait_until(  # during the failover time, stand-ins give the dead node's MAC address
             "another node answers both families",
-            lambda: cluster.nodes_answering(ipv4) and cluster.nodes_answering(ipv6),
+            lambda: all(cluster.nodes_answering(ip) - {owner} for ip in (ipv4, ipv6)),
             deadline_s=FAILOVER_S,
         )
         assert cluster.curl(ipv4)["pod"] == cluster.curl(ipv6)["pod"] == pod

@@ -21,7 +21,12 @@ def test_a_failover_waits_for_no_import(image: BuiltImage, start_lab, flags):
         () if flags else ("setpriv", "--bounding-set=-net_admin", "--inh-caps=-net_admin")
     )
     command = map(str, (*as_installed, *python, "-I", "-X", "importtime", image.root / "speaker"))
-    lab = start_lab(name="imports", speaker_command=tuple(command), speaker_arguments=flags)
+    lab = start_lab(
+        name="imports",
+        has_fast_failover=True,
+        speaker_command=tuple(command),
+        speaker_arguments=flags,
+    )
     cluster = LabCluster(folder=lab.folder, kubeconfig=lab.kubeconfig, lab=lab)
     for node in NODES:
         lab.add_pod(f"web-{node}", node, labels={"app": "web"})

@@ -107,7 +107,13 @@ def _trials_have_run(request, tmp_path_factory) -> None:
         wanted = TRIALS
     folder = tmp_path_factory.mktemp("lab")
     # with a grace, another node would stand in for a killed speaker for a minute
-    options = LabOptions(name="answers", root=folder, speaker_arguments=("--restart-grace=0",))
+    # each round fails every node
+    options = LabOptions(
+        name="answers",
+        has_fast_failover=True,
+        root=folder,
+        speaker_arguments=("--restart-grace=0",),
+    )
     with Lab.up(options) as lab, api_client(lab.kubeconfig) as api:
         cluster = RoutedCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         done = lab.exec("sw", ["sh", "-ec", NETWORK])

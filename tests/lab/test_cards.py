@@ -71,7 +71,9 @@ SECOND_CARD = ("subnet", "ipv6", "routed", "named")
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabCluster]:
     folder = tmp_path_factory.mktemp("lab")
-    options = LabOptions(name="cards", nodes=3, root=folder, speaker_arguments=SHORT_GRACE)
+    options = LabOptions(
+        name="cards", has_fast_failover=True, nodes=3, root=folder, speaker_arguments=SHORT_GRACE
+    )
     with Lab.up(options) as lab:
         up = LabCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         run(up, "sw", SECOND_SEGMENT)

@@ -28,7 +28,12 @@ IP = "192.168.100.1"
 def cluster(tmp_path_factory):
     folder = tmp_path_factory.mktemp("lab")
     with Lab.up(
-        LabOptions(name="failover", root=folder, speaker_arguments=("--restart-grace=0",))
+        LabOptions(
+            name="failover",
+            has_fast_failover=True,
+            root=folder,
+            speaker_arguments=("--restart-grace=0",),
+        )
     ) as lab:
         up = LabCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         up.wait_members()

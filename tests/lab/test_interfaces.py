@@ -49,7 +49,7 @@ KINDS = {
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabCluster]:
     folder = tmp_path_factory.mktemp("lab")
-    with Lab.up(LabOptions(name="interfaces", nodes=2, root=folder)) as lab:
+    with Lab.up(LabOptions(name="interfaces", has_fast_failover=True, nodes=2, root=folder)) as lab:
         up = LabCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         up.wait_members()
         lab.add_pod("web-1", "n1", labels={"app": "web"})

@@ -19,7 +19,7 @@ IP = "10.99.0.50"
 
 @pytest.fixture(scope="module")
 def cluster(start_lab):
-    lab = start_lab(name="past", speaker_arguments=SHORT_GRACE)
+    lab = start_lab(name="past", has_fast_failover=True, speaker_arguments=SHORT_GRACE)
     cluster = LabCluster(folder=lab.folder, kubeconfig=lab.kubeconfig, lab=lab)
     for node in ("n1", "n2", "n3"):
         lab.add_pod(f"web-{node}", node=node, labels={"app": "web"})

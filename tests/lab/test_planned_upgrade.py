@@ -139,17 +139,11 @@ def test_a_maintenance_moves_the_addresses_in_each_mix_of_an_upgrade_and_a_rollb
 
 
 def test_a_pause_and_a_death_cost_no_more_than_with_metallb_in_each_mix(tmp_path):
-    """An owner of the previous release has the short failover time, so a pause moves its addresses.
-
-    It then answers too until the record arrives, which only the lab's invariants limit.
-    """
-    with upgrades(tmp_path, is_planned=False, has_fast_failover=False) as lab:
+    with upgrades(tmp_path, is_planned=False) as lab:
         for speaker in (OURS, lab.older):
             for node in NODES:
                 lab.roll_out(speaker, node, owners={LOCAL: "n1", CLUSTER: "n1"})
                 began = time.monotonic()
                 assert lab.pause_n1() < PAUSE_S + 0.5, (speaker, node)
-                if speaker == lab.older:
-                    began = time.monotonic()
                 assert lab.reboot_n1() < METALLB_S, (speaker, node)
                 assert_never_answered_twice(lab.judge, began)

@@ -243,9 +243,9 @@ def test_crashed_owner_is_replaced_within_the_bound(cluster, judge):
     judge.fault("kill", node)
     judge.fault("port-down", node)
     try:
-        wait_until(
+        wait_until(  # during the failover time, stand-ins give the dead node's MAC address
             "another node answers both families",
-            lambda: cluster.nodes_answering(ipv4) and cluster.nodes_answering(ipv6),
+            lambda: all(cluster.nodes_answering(ip) - {node} for ip in (ipv4, ipv6)),
             deadline_s=FAILOVER_S,
         )
         assert cluster.curl(ipv4)["pod"]

@@ -110,7 +110,7 @@ class Cluster(LabCluster):
 def cluster(tmp_path_factory):
     """It has the default grace: on a busy machine, a speaker's start would race a short one."""
     folder = tmp_path_factory.mktemp("lab")
-    options = lab_options(name="stand-in", root=folder)
+    options = lab_options(name="stand-in", has_fast_failover=True, root=folder)
     with Lab.up(options) as lab, ExitStack() as stack:
         up = Cluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         up.stack, up.kubelets, up.judge = stack, {}, PatientJudge(lab, interval_s=0.02)

@@ -74,7 +74,11 @@ def running_ovn(folder: Path, **options: Any) -> Iterator[OvnCluster]:
     Its nodes imitate the kernel's datapath.
     """
     assert shutil.which("ovn-northd"), "OVN is missing: `make test-ovn` installs it"
-    with Lab.up(LabOptions(name="ovn", root=folder, kube_proxy=ProxyKind.NONE, **options)) as lab:
+    with Lab.up(
+        LabOptions(
+            name="ovn", has_fast_failover=True, root=folder, kube_proxy=ProxyKind.NONE, **options
+        )
+    ) as lab:
         up = OvnCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         for node in NODES:
             lab.fault("kill", node)

@@ -51,7 +51,9 @@ def cluster(tmp_path_factory):
         return service(name, selector={"app": app}, annotations=annotations)
 
     folder = tmp_path_factory.mktemp("lab")
-    options = real_options(name="ui-faults", root=folder, nodes=3, kube_proxy=ProxyKind.OWN)
+    options = real_options(
+        name="ui-faults", has_fast_failover=True, root=folder, nodes=3, kube_proxy=ProxyKind.OWN
+    )
     with Lab.up(options) as lab:
         up = LabCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         find_router().start(lab)

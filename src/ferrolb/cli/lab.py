@@ -181,7 +181,7 @@ Examples:
     "--failover-time",
     metavar="DURATION",
     callback=parse_failover_time,
-    help=f"{FAILOVER_TIME_HELP}  [default: $FERROLB_FAILOVER_TIME, or 0.3s]",
+    help=f"{FAILOVER_TIME_HELP}  [default: $FERROLB_FAILOVER_TIME, or the speakers' own]",
 )
 @click.option("--speaker-command", default="", hidden=True)
 @click.option("--speaker-arguments", default="", hidden=True)

@@ -113,8 +113,8 @@ class LabOptions:
     """The speakers get `NET_ADMIN`, as they do with `--keep-connections` or `speaker_command`."""
     failover_time_s: float | None = None
     """The speakers' `--failover-time`."""
-    has_fast_failover: bool = True
-    """Whether their time is 0.3 s if the user has set none. Otherwise they have their default."""
+    has_fast_failover: bool = False
+    """Whether their time is 0.3 s unless the user sets one. Unlike the flag, this suits MetalLB."""
     has_controller: bool = True
     """False: the API server's own controller, or none, gives the addresses."""
     has_speakers: bool = True

@@ -113,6 +113,8 @@ def run_measurement(
         nodes=nodes or default_nodes,
         # what is measured are moves, so an address is not to stay with an absent speaker
         speaker_arguments=("--restart-grace=0", *speaker_arguments),
+        # their faults are too short for the default time to matter
+        has_fast_failover=what in {Measured.STEADINESS, Measured.RETURN},
     )
     samples = samples or default_samples
     with Lab.up(options) as lab:

@@ -25,7 +25,7 @@ SERVERS: Final = {ApiKind.DEV: "devserver", ApiKind.REAL: "envtest"}
 """What `ferrolb` calls each API server, and a lab the program."""
 
 FAILOVER_VARIABLE: Final = "FERROLB_FAILOVER_TIME"
-"""A lab's speakers fail over fast. MetalLB's would refuse a flag, but ignore a variable."""
+"""For `has_fast_failover`. MetalLB's speakers would refuse a flag, but ignore a variable."""
 
 _WITHOUT_NET_ADMIN: Final = ("setpriv", "--bounding-set=-net_admin", "--inh-caps=-net_admin")
 

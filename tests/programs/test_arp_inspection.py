@@ -46,6 +46,7 @@ async def test_a_takeover_of_seven_addresses_keeps_the_limit_and_delays_none(
         for ip in ips:
             own = [at for at, frame in sent if read_arp(frame)[2:] == (ip, ip)]
             assert own[0] < died_at + failover_s + 0.15
-            assert len(own) >= 9
+            assert sorted(set(own))[4] < own[0] + 6
+            assert {read_arp(frame)[0] for _, frame in sent if read_arp(frame)[2] == ip} == {1, 2}
         dead = {interface.mac for interface in cluster["n1"].interfaces.values()}
         assert sum(frame[:6] in dead for at, frame in sent if at < own[0]) >= 3

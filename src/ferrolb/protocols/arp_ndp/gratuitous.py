@@ -92,9 +92,9 @@ class GratuitousSchedule:
         burst = self._bursts.get((index, len(packed)), ())
         return len(burst) if packed in burst else 0
 
-    def is_first(self, target: Target) -> bool:
-        """Return whether the next announcement is the first of its burst."""
-        return self._rounds_left[target] == ROUNDS
+    def round_of(self, target: Target) -> int:
+        """Return how many announcements of its burst precede a target's next one."""
+        return ROUNDS - self._rounds_left[target]
 
     def once(self, target: Target, *, now: float) -> None:
         """Schedule one announcement of an address on an interface, unless one is pending."""

@@ -48,7 +48,7 @@ from ferrolb.platform import clock
 from ferrolb.platform.kube import UnreachableError
 from ferrolb.platform.net import KUBELET_PORT
 from ferrolb.protocols.arp_ndp import ArpPacket, encode_arp
-from ferrolb.speaker.layer2.leftovers import Leftovers
+from ferrolb.speaker.layer2.leftovers import LeftoverAddresses
 from ferrolb.speaker.members.membership import Members
 
 
@@ -246,7 +246,9 @@ async def test_slow_writes_delay_the_next_rules_for_half_a_second(monkeypatch):
 @in_virtual_time
 async def test_a_changed_arp_ignore_is_noticed_within_ten_seconds(monkeypatch):
     arp_ignore = 1
-    monkeypatch.setitem(Leftovers.__init__.__kwdefaults__, "arp_ignore", lambda _: arp_ignore)
+    monkeypatch.setitem(
+        LeftoverAddresses.__init__.__kwdefaults__, "arp_ignore", lambda _: arp_ignore
+    )
     ipvs = link("n1", "kube-ipvs0", f"{IP}/32", is_noarp=True)
     async with running(ONE_SPEAKER, NO_GOSSIP, ipvs) as cluster:
         assert "event * addressClaimed" not in await cluster.after(0)

@@ -33,7 +33,7 @@ from tests.support.file_edits import (
 from tests.support.repetitions import amount
 from tests.support.webhook_caller import configuration
 
-from ferrolb.decisions.admission import RULES, Review, decide
+from ferrolb.decisions.admission import RULES, AdmissionRequest, decide
 from ferrolb.diagnostics.collect import ApiSource, Intent, SnapshotReader, ask_status
 from ferrolb.diagnostics.plan import Target
 
@@ -101,7 +101,9 @@ class Site:
             return True
         old = self.objects[plural(kind)].get((namespace, name))
         operation = "UPDATE" if old else "CREATE"
-        review = Review(uid="", operation=operation, namespace=OWN, name=name, new=obj, old=old)
+        review = AdmissionRequest(
+            uid="", operation=operation, namespace=OWN, name=name, new=obj, old=old
+        )
         existing = {other: [*self.objects[plural(other)].values()] for other in rule.others}
         return decide(rule, review, existing, namespace=OWN).is_allowed
 

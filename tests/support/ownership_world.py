@@ -8,7 +8,6 @@ from collections import defaultdict
 from dataclasses import dataclass, replace
 from ipaddress import ip_address, ip_network
 from math import inf
-from unittest.mock import patch
 
 from tests.support.announcing import ad, ends, make_node, make_view
 from tests.support.builders import make_pool, make_service
@@ -27,8 +26,6 @@ from tests.support.ownership.process import Process
 from ferrolb.decisions.announce import Sharers, addresses_of
 from ferrolb.decisions.announce.parts import keyed_parts
 from ferrolb.decisions.election import PROTOCOL, Rules, elect
-from ferrolb.decisions.failover.announcement import Announcement
-from ferrolb.decisions.failover.states import TRANSITIONS
 from ferrolb.decisions.liveness import Speaker
 from ferrolb.model import FailedInterface
 from ferrolb.protocols.records import Facts
@@ -102,10 +99,6 @@ class World(Fabric):
         self.status_notes = defaultdict(dict)
         """By Service and address, what the annotations of its ServiceL2Status say."""
         self.on_api_changed()
-
-    def run(self, seconds):
-        with patch.object(Announcement, "enter", _enter_by_the_table):
-            super().run(seconds)
 
     def start(self, *, apart_s=0.05):
         """Start all speakers, and let them come to rest."""
@@ -364,13 +357,6 @@ def _failures_of(node):
     if node.has_second_card and node.process.has_failed_link():
         return (FAILED,)
     return (NO_NDP,) if node.no_ndp else ()
-
-
-def _enter_by_the_table(announcement, state, *, enter=Announcement.enter):
-    old, new = type(announcement.state), type(state)
-    is_listed = old is new or any(old in row.sources and new is row.target for row in TRANSITIONS)
-    assert is_listed, f"no transition from {old.__name__} to {new.__name__}"
-    enter(announcement, state)
 
 
 def started(**setup):

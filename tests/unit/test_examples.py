@@ -8,7 +8,7 @@ import yaml
 from tests.support.examples import blocks, is_shown
 from tests.support.installers import CHART, ROOT
 
-from ferrolb.decisions.admission import RULES, Review, decide
+from ferrolb.decisions.admission import RULES, AdmissionRequest, decide
 from ferrolb.model.crds import load_crds
 from ferrolb.sandbox.devserver.apimachinery import (
     SchemaView,
@@ -54,7 +54,7 @@ def object_problems(found, earlier):
     schema = custom_schemas()[found["apiVersion"], found["kind"]]
     stored = apply_defaults(found, schema)
     metadata = found["metadata"]
-    review = Review(
+    review = AdmissionRequest(
         uid="",
         operation="CREATE",
         namespace=metadata.get("namespace", ""),

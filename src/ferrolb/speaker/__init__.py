@@ -13,7 +13,9 @@ Is another node alive?
 - `decisions.liveness.echoes`: does an owner's kernel answer pings, or at least on the gossip port?
   If not, two speakers report it, and the successor takes over. With `--drop-dead-endpoints`,
   every node is watched.
-- `decisions.failover.speaker_pings`: does a speaker run that the gossip misses? Then the
+- `decisions.liveness.subscription`: is a node down on which BGP or kept connections rely? Then this
+  node advertises, or stops forwarding to it.
+- `decisions.liveness.speakers`: does a speaker run that the gossip misses? Then the
   successors renew its grace.
 - `speaker.members.node_checks`: has the kubelet stopped, or is an absent speaker's Node cordoned
   or not ready? That ends its grace. Is only the speaker of a Ready node gone? `explain` says so.

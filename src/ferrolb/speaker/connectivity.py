@@ -55,11 +55,12 @@ class Connectivity:
                     witnesses.on_request(witness, now=began)
                 elif began >= witnesses.asked_at(witness) + AGAIN_S:
                     self._request(witness, began)
+            asked_at = {witness: witnesses.asked_at(witness) for witness in asked}
             connecting = (self._connect(each, port, limit_s) for each, port in ports)
             await asyncio.gather(*connecting, asyncio.sleep(limit_s))
             for ip in echoes.take_replies():
                 witnesses.on_answer(Witness(ip), now=clock.now())
-        return witnesses.is_connected(asked, since=min(since, began - AGAIN_S))
+        return witnesses.is_connected(asked_at, since=min(since, began - AGAIN_S))
 
     def _request(self, witness: Witness, now: float) -> None:
         ip, name = witness

@@ -10,7 +10,7 @@ from ferrolb.decisions.announce import Sharers
 from ferrolb.model import MacAddress
 from ferrolb.platform.net import KernelInterface
 from ferrolb.protocols.arp_ndp import Interface
-from ferrolb.speaker.layer2.leftovers import MAX_REPORTED, Leftovers
+from ferrolb.speaker.layer2.leftovers import MAX_REPORTED, LeftoverAddresses
 
 MAC = MacAddress(bytes.fromhex("020000000001"))
 ETH0 = Interface(index=2, name="eth0", mac=MAC, link_local=None, has_arp=True, has_ndp=True)
@@ -23,7 +23,7 @@ class Node:
         self.speaker = AnnouncingSpeaker()
         self.arp_ignore = 0
         self.recorder = self.speaker.recorder
-        self.leftovers = Leftovers(
+        self.leftovers = LeftoverAddresses(
             node=NODE,
             services=self.speaker.services,
             sharers=Sharers(self.speaker.endpoints.endpoints),

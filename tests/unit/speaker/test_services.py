@@ -13,7 +13,7 @@ from tests.support.announcing_speaker import IP, KEY, NODE, OTHER_IP, Announcing
 from tests.support.config_objects import pool_object
 from tests.support.frames import interface_of
 
-from ferrolb.decisions.announce import Former
+from ferrolb.decisions.announce import ReplacedConfig
 from ferrolb.decisions.config import (
     AcceptedAdvertisements,
     AdvertisementObjects,
@@ -282,7 +282,7 @@ def test_lost_endpoint_withdraws(speaker):
 def test_what_only_a_former_configuration_announces_is_looked_at_again_when_it_ends(speaker):
     speaker.run()
     before = speaker.passes.view
-    former = Former(
+    former = ReplacedConfig(
         index=before.index,
         advertisements=parse_advertisements(
             AdvertisementObjects(l2_advertisements=[ad()], pools=[pool_object("p")]),

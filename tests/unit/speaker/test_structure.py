@@ -1,8 +1,11 @@
 """The speaker's components get their dependencies as arguments."""
 
 import ast
+import re
+from collections import Counter
 from pathlib import Path
 
+import ferrolb.decisions
 import ferrolb.speaker
 
 
@@ -14,6 +17,13 @@ def nodes_of(kind):
         for node in ast.walk(module):
             if isinstance(node, kind):
                 yield f"{path}:{node.lineno}", node
+
+
+def test_no_two_classes_of_the_speaker_and_the_decisions_share_a_name():
+    folders = (Path(package.__file__).parent for package in (ferrolb.speaker, ferrolb.decisions))
+    texts = (path.read_text(encoding="utf-8") for each in folders for path in each.rglob("*.py"))
+    names = Counter(name for text in texts for name in re.findall(r"(?m)^class (\w+)", text))
+    assert [name for name, count in names.items() if count > 1] == []
 
 
 def test_no_attribute_of_another_object_is_assigned():

@@ -11,7 +11,7 @@ from tests.fakes.virtual_time import run_virtual
 
 from ferrolb.platform.net import KernelInterface
 from ferrolb.platform.netlink import AddressMessage
-from ferrolb.speaker.bgp.unnumbered import INTERVAL_S, SILENT_ROUNDS, Discovery
+from ferrolb.speaker.bgp.unnumbered import INTERVAL_S, SILENT_ROUNDS, RouterDiscovery
 
 pytestmark = pytest.mark.rule("B-112")
 
@@ -26,7 +26,7 @@ class Cable:
         self.is_connected = False
         self.is_filtered = False
         self.solicitations = 0
-        self.discovery = Discovery(
+        self.discovery = RouterDiscovery(
             is_connected=lambda _: self.is_connected, changed=lambda: None, open_socket=self.open
         )
 

@@ -15,8 +15,8 @@ import msgspec
 from ferrolb.controller.webhook.existing import ExistingError
 from ferrolb.decisions.admission import (
     RULES,
+    AdmissionResult,
     BadReview,
-    Decision,
     Refusal,
     answer,
     answer_to_unreadable,
@@ -58,7 +58,7 @@ VALIDATION_S: Final = 4.0
 ANSWER_S: Final = 9.0
 """Time limit for the reads and the validation together. The API server waits 10 s."""
 
-_UNDECIDED: Final = Decision(
+_UNDECIDED: Final = AdmissionResult(
     warnings=("too large to be checked in time; the ConfigurationState will say what is wrong",)
 )
 
@@ -87,7 +87,7 @@ class WebhookApp:
         self._namespace = namespace
         # one validation at a time: it takes a processor, and assigning addresses comes first
         self._turn = asyncio.Semaphore(1)
-        self._validating: asyncio.Task[Decision] | None = None
+        self._validating: asyncio.Task[AdmissionResult] | None = None
         self._validation_s = validation_s
         self._held_bytes = 0
 
@@ -155,7 +155,7 @@ class WebhookApp:
                 objects_needed(rule, review, namespace=self._namespace)
             )
         except ExistingError as error:
-            return answer(review, Decision(refusals=(Refusal("", str(error)),)))
+            return answer(review, AdmissionResult(refusals=(Refusal("", str(error)),)))
         assigned = self._assigned()
         decision = await self._validate(
             lambda: decide(rule, review, existing, namespace=self._namespace, assigned=assigned),
@@ -163,7 +163,9 @@ class WebhookApp:
         )
         return answer(review, decision)
 
-    async def _validate(self, work: Callable[[], Decision], *, within_s: float) -> Decision:
+    async def _validate(
+        self, work: Callable[[], AdmissionResult], *, within_s: float
+    ) -> AdmissionResult:
         """Run a validation in a thread, so that it does not delay the assignment of addresses.
 
         If the validation times out, the object is admitted. That is safe, because the controller

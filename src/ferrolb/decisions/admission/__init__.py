@@ -14,10 +14,10 @@ from __future__ import annotations
 from ferrolb.decisions.admission.conversion import convert_review
 from ferrolb.decisions.admission.decision import decide, objects_needed
 from ferrolb.decisions.admission.reviews import (
+    AdmissionRequest,
+    AdmissionResult,
     BadReview,
-    Decision,
     Refusal,
-    Review,
     answer,
     answer_to_unreadable,
     read_review,
@@ -26,11 +26,11 @@ from ferrolb.decisions.admission.rules import RULES, Existing, Rule
 
 __all__ = [
     "RULES",
+    "AdmissionRequest",
+    "AdmissionResult",
     "BadReview",
-    "Decision",
     "Existing",
     "Refusal",
-    "Review",
     "Rule",
     "answer",
     "answer_to_unreadable",

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.admission.harm import harm_warnings
-from ferrolb.decisions.admission.reviews import Decision, Refusal
+from ferrolb.decisions.admission.reviews import AdmissionResult, Refusal
 from ferrolb.decisions.config import (
     ConfigurationObjects,
     label_map,
@@ -22,14 +22,14 @@ from ferrolb.model import BadAddress, ServiceKey, object_at, parse_address, quot
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ferrolb.decisions.admission.reviews import Review
+    from ferrolb.decisions.admission.reviews import AdmissionRequest
     from ferrolb.decisions.admission.rules import Existing, Rule
     from ferrolb.model import Json
 
-_ALLOWED: Final = Decision()
+_ALLOWED: Final = AdmissionResult()
 
 
-def objects_needed(rule: Rule, review: Review, *, namespace: str) -> tuple[str, ...]:
+def objects_needed(rule: Rule, review: AdmissionRequest, *, namespace: str) -> tuple[str, ...]:
     """Return the kinds of objects to read from `namespace` to validate this admission request."""
     if _decide_alone(rule, review, namespace) is not None:
         return ()
@@ -38,12 +38,12 @@ def objects_needed(rule: Rule, review: Review, *, namespace: str) -> tuple[str, 
 
 def decide(
     rule: Rule,
-    review: Review,
+    review: AdmissionRequest,
     existing: Existing,
     *,
     namespace: str,
     assigned: Mapping[ServiceKey, Sequence[str]] | None = None,
-) -> Decision:
+) -> AdmissionResult:
     """Allow or deny an admission request; `existing` has the kinds that `objects_needed` names.
 
     `assigned` has the addresses of the Services that have more than one; it only adds warnings.
@@ -73,7 +73,7 @@ def decide(
     return replace(decision, warnings=(*decision.warnings, *strays, *splits))
 
 
-def _conflicts_as_warnings(decision: Decision, *, alone: Decision) -> Decision:
+def _conflicts_as_warnings(decision: AdmissionResult, *, alone: AdmissionResult) -> AdmissionResult:
     """Turn a dry run's conflicts into warnings, if the object is valid by itself.
 
     A dry run stores nothing, so it misses changes to other objects that are applied together with
@@ -88,11 +88,11 @@ def _conflicts_as_warnings(decision: Decision, *, alone: Decision) -> Decision:
     return replace(alone, warnings=(*conflicts, *alone.warnings))
 
 
-def _decide_alone(rule: Rule, review: Review, namespace: str) -> Decision | None:
+def _decide_alone(rule: Rule, review: AdmissionRequest, namespace: str) -> AdmissionResult | None:
     """Allow or deny an admission request if that needs no other objects; else return None."""
     if review.operation == "CREATE" and review.namespace != namespace:
         text = f"resource must be created in {namespace} namespace"
-        return Decision(refusals=(Refusal("metadata.namespace", text),))
+        return AdmissionResult(refusals=(Refusal("metadata.namespace", text),))
     is_validated = {
         "CREATE": True,
         "UPDATE": _may_invalidate(review)
@@ -105,7 +105,7 @@ def _decide_alone(rule: Rule, review: Review, namespace: str) -> Decision | None
     return None
 
 
-def _may_invalidate(review: Review) -> bool:
+def _may_invalidate(review: AdmissionRequest) -> bool:
     """Return whether an update changes the spec, or adds or changes one of our annotations.
 
     It is False for an object that is being deleted. Other updates need no validation, so labels and

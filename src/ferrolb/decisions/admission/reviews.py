@@ -26,7 +26,7 @@ MAX_WARNING_CHARS: Final = 256
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Review:
+class AdmissionRequest:
     """An admission request: the operation, and the object before and after it."""
 
     uid: str
@@ -63,7 +63,7 @@ class Refusal:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Decision:
+class AdmissionResult:
     """The result of validation. The operation is admitted if there are no refusals."""
 
     refusals: tuple[Refusal, ...] = ()
@@ -76,7 +76,7 @@ class Decision:
         return not self.refusals
 
 
-def read_review(body: Json) -> Review | BadReview:
+def read_review(body: Json) -> AdmissionRequest | BadReview:
     """Read the request of an AdmissionReview."""
     request = object_at(body).get("request")
     if not isinstance(request, dict):
@@ -88,7 +88,7 @@ def read_review(body: Json) -> Review | BadReview:
     if not isinstance(operation, str) or not operation:
         return BadReview("request.operation: must be a string that is not empty", uid)
     namespace, name = request.get("namespace"), request.get("name")
-    return Review(
+    return AdmissionRequest(
         uid=uid,
         operation=operation,
         namespace=namespace if isinstance(namespace, str) else "",
@@ -99,7 +99,7 @@ def read_review(body: Json) -> Review | BadReview:
     )
 
 
-def answer(review: Review, decision: Decision) -> JsonObject:
+def answer(review: AdmissionRequest, decision: AdmissionResult) -> JsonObject:
     """Return the AdmissionReview response that reports a decision."""
     response: JsonObject = {"uid": review.uid, "allowed": decision.is_allowed}
     if decision.warnings:

@@ -12,7 +12,7 @@ from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.admission.reviews import Decision, Refusal
+from ferrolb.decisions.admission.reviews import AdmissionResult, Refusal
 from ferrolb.decisions.config import (
     BFD_PROFILE_KIND,
     BGP_ADVERTISEMENT_KIND,
@@ -51,7 +51,7 @@ _DISABLE_MP: Final = (
 type Existing = Mapping[str, Sequence[Json]]
 """The objects in the installation's namespace, by kind, without the one under review."""
 
-type Check = Callable[[Json, Existing], Decision]
+type Check = Callable[[Json, Existing], AdmissionResult]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,7 +74,7 @@ class Rule:
 NODE_KIND: Final = "Node"
 
 
-def _check_with_pools(kind: str, new: Json, existing: Existing) -> Decision:
+def _check_with_pools(kind: str, new: Json, existing: Existing) -> AdmissionResult:
     """Validate a new or changed pool or Community together with the existing configuration."""
     together = {**existing, kind: [*existing.get(kind, ()), new]}
     config = ConfigurationObjects.by_kind(lambda wanted: together.get(wanted, ())).load_pools()
@@ -92,14 +92,14 @@ def _with_remedy(error: ConfigError) -> ConfigError:
     return replace(error, cause=f"{error.cause}; {remedy}")
 
 
-def _check_l2_advertisement(new: Json, _existing: Existing) -> Decision:
+def _check_l2_advertisement(new: Json, _existing: Existing) -> AdmissionResult:
     config = ConfigurationObjects(l2_advertisements=[new]).load_advertisements(nodes={})
     of_spec = _decision(L2_ADVERTISEMENT_KIND, new, config.errors)
     of_annotations = _refuse_unless_transient([*read_reply_via(new)[1], *read_answer_ping(new)[1]])
-    return Decision(refusals=of_spec.refusals + of_annotations.refusals)
+    return AdmissionResult(refusals=of_spec.refusals + of_annotations.refusals)
 
 
-def _check_peer(new: Json, existing: Existing) -> Decision:
+def _check_peer(new: Json, existing: Existing) -> AdmissionResult:
     peer, issues = read_peer(new)
     remarks = peer_remarks(peer)
     if not issues:
@@ -117,7 +117,7 @@ def _check_peer(new: Json, existing: Existing) -> Decision:
     return replace(_refuse_unless_transient(issues), warnings=tuple(warnings))
 
 
-def _check_bgp_advertisement(new: Json, existing: Existing) -> Decision:
+def _check_bgp_advertisement(new: Json, existing: Existing) -> AdmissionResult:
     advertisement, issues = read_bgp_advertisement(new, {})
     others = (read_bgp_advertisement(raw, {}) for raw in existing.get(BGP_ADVERTISEMENT_KIND, ()))
     pools = (
@@ -142,40 +142,40 @@ def _check_bgp_advertisement(new: Json, existing: Existing) -> Decision:
     )
 
 
-def _check_bfd_profile(new: Json, _existing: Existing) -> Decision:
+def _check_bfd_profile(new: Json, _existing: Existing) -> AdmissionResult:
     return _refuse_unless_transient(read_bfd_profile(new)[1])
 
 
-def _check_bfd_deletion(old: Json, existing: Existing) -> Decision:
+def _check_bfd_deletion(old: Json, existing: Existing) -> AdmissionResult:
     name = _name(old)
     users = [_name(raw) for raw in existing.get(PEER_KIND, ()) if _uses_profile(raw, name)]
     texts = (f"failed to delete BFDProfile {name}, used by BGPPeer {user}" for user in users)
-    return Decision(refusals=tuple(Refusal("", text) for text in texts))
+    return AdmissionResult(refusals=tuple(Refusal("", text) for text in texts))
 
 
 def _uses_profile(peer: Json, name: str) -> bool:
     return _spec(peer).get("bfdProfile") == name
 
 
-def _refuse_unless_transient(issues: Iterable[Issue]) -> Decision:
+def _refuse_unless_transient(issues: Iterable[Issue]) -> AdmissionResult:
     """Return an admission decision with a refusal for each issue that is not transient.
 
     A transient issue, such as a missing BFDProfile, can be fixed by creating another object.
     """
     wrong = (issue for issue in issues if not issue.transient)
-    return Decision(refusals=tuple(Refusal.of(issue) for issue in wrong))
+    return AdmissionResult(refusals=tuple(Refusal.of(issue) for issue in wrong))
 
 
 def _decision(
     kind: str, new: Json, errors: Iterable[ConfigError], remarks: Iterable[ConfigRemark] = ()
-) -> Decision:
+) -> AdmissionResult:
     """Return an admission decision from the errors and warnings that concern the new object."""
     name = _name(new)
 
     def concerns(finding: ConfigError | ConfigRemark) -> bool:
         return finding.object.kind == kind and finding.object.name == name
 
-    return Decision(
+    return AdmissionResult(
         refusals=tuple(
             Refusal.of(error) for error in errors if concerns(error) and not error.transient
         ),

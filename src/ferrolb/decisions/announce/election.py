@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.announce.backups import with_backups
 from ferrolb.decisions.announce.decision import Announce, decide, judge, unfit_reason
-from ferrolb.decisions.announce.doubts import Doubt
 from ferrolb.decisions.announce.other_nodes import ALL_LINKS, RouterLinks
 from ferrolb.decisions.announce.parts import addresses_of, keyed_parts
 from ferrolb.decisions.announce.reasons import Reason, WithholdReason, reason_for
@@ -104,9 +103,7 @@ class RouteElection(NamedTuple):
     ) -> Advertise | Withhold:
         """Return the routes of `node`, whose configuration is `bgp`; see `decide_routes`.
 
-        Those that it would withhold if the routers had all routes that are in doubt are backups.
-        A normal route stays so until pings have shown that an unheard node lives: if that is dead,
-        the change and its reversal would each move connections.
+        A route is a backup if it is needed only because another node may be down.
 
         A caller that sends no backups passes `may_await`, which tells whether the routes may stay
         withheld for these nodes in doubt. If not, they are normal routes.
@@ -130,9 +127,6 @@ class RouteElection(NamedTuple):
                 return needed
             return replace(hoped, replacements=hoped.replacements | awaited)
         replacements = needed.replacements | awaited
-        is_unasked = {links.doubts.get(name) for name in awaited} == {Doubt.UNHEARD}
-        if is_unasked and previous is not None and not previous.awaited:
-            return replace(needed, replacements=replacements)
         labels = [self.view.nodes[name].labels for name in awaited & self.view.nodes.keys()]
         rivals = [
             each

@@ -29,7 +29,7 @@ once, so only many different changes within `HOLD_S` reach the limit."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Former:
+class ReplacedConfig:
     """Pools and L2Advertisements that were just replaced, kept so that announcing has no gap."""
 
     index: PoolIndex
@@ -54,11 +54,11 @@ class Former:
         """The time at which this former configuration is forgotten."""
         return self.replaced_at + HOLD_S + TOGETHER_S
 
-    def for_nodes(self, nodes: Mapping[NodeName, Node]) -> Former:
+    def for_nodes(self, nodes: Mapping[NodeName, Node]) -> ReplacedConfig:
         """Return a copy whose node selectors are resolved against these nodes."""
         return replace(self, advertisements=self.advertisements.for_nodes(nodes))
 
-    def with_deletions(self, advertisements: AdvertisementConfig) -> Former:
+    def with_deletions(self, advertisements: AdvertisementConfig) -> ReplacedConfig:
         """Return a copy that records which of its L2Advertisements `advertisements` lacks."""
         present = advertisements.accepted.l2
         deleted = frozenset(
@@ -66,7 +66,7 @@ class Former:
         )
         return replace(self, deleted=deleted, gone=deleted if self.is_common else frozenset())
 
-    def kept_private(self) -> Former:
+    def kept_private(self) -> ReplacedConfig:
         """Return a copy marked as not known to all speakers, because a new one has joined."""
         return replace(self, is_common=False, gone=frozenset())
 
@@ -80,7 +80,7 @@ class Former:
         )
 
 
-def remember(known: Iterable[Former], latest: Former) -> tuple[Former, ...]:
+def remember(known: Iterable[ReplacedConfig], latest: ReplacedConfig) -> tuple[ReplacedConfig, ...]:
     """Append `latest` to the former configurations; drop expired, equal and surplus ones."""
     kept = [
         former

@@ -77,7 +77,7 @@ def with_node_values(
     ]
     if not (annotated or unlabelled):
         return config
-    resolver = _Resolver(node, pools)
+    resolver = _PeerValues(node, pools)
     results = [resolver.resolve(peer, None) for peer in (*annotated, *unlabelled)]
     if node.addresses is None or any(own for _, own in results):
         before = previous()
@@ -144,7 +144,7 @@ def _conflicts(peer: BgpPeer, others: Collection[BgpPeer], *, is_frr: bool) -> b
     return is_frr and contradicting_peer(peer, others, ()) is not None
 
 
-class _Resolver:
+class _PeerValues:
     def __init__(self, node: PeeringNode, pools: PoolSet) -> None:
         self._node = node
         self._pools = pools

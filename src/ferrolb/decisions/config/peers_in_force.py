@@ -67,7 +67,9 @@ def peers_in_force(objects: BgpObjects, accepted: AcceptedBgp) -> PeersInForce:
         created = "" if ref in accepted.peers_elsewhere else creation_time(raws[ref])
         issues = [*issues, *missing, *of_password]
         candidates.append(Candidate(ref=ref, draft=peer, issues=issues, created=created))
-    found = resolve_conflicts(candidates, before, lambda: _Ledger(nodes, is_frr=objects.is_frr))
+    found = resolve_conflicts(
+        candidates, before, lambda: _AcceptedPeers(nodes, is_frr=objects.is_frr)
+    )
     peers = found.in_force
     here = {ref for ref, peer in peers.items() if nodes.select(peer.selectors)}
     errors = (
@@ -139,7 +141,7 @@ class Passwords:
         return replace(peer, password=password) if self._reads else peer, []
 
 
-class _Ledger:
+class _AcceptedPeers:
     """Collects each node's accepted BGPPeers, to find conflicts with each further one."""
 
     def __init__(self, nodes: LabelIndex[NodeName], *, is_frr: bool) -> None:

@@ -84,7 +84,7 @@ def routes_in_force(
         ref.name: (version, scope.selection.of(version).difference(served.get(ref, ())))
         for ref, version in before.items()
     }
-    found = resolve_conflicts(candidates, before, lambda: _Ledger(scope, running))
+    found = resolve_conflicts(candidates, before, lambda: _AcceptedPreferences(scope, running))
     by_age = sorted(candidates, key=lambda one: (not one.created, one.created))
     versions = {one.ref: found.in_force[one.ref] for one in by_age if one.ref in found.in_force}
     ranges = _Ranges(scope, versions, before=accepted.advertisements, served=served)
@@ -201,7 +201,7 @@ class _Preferences:
         by_preference.setdefault(new.preference, []).append(new)
 
 
-class _Ledger:
+class _AcceptedPreferences:
     """Rejects new and edited advertisements that contradict an accepted `preference`."""
 
     def __init__(

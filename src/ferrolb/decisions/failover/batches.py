@@ -146,7 +146,7 @@ class Batches:
     ) -> Iterator[tuple[ServiceKey, Announce]]:
         """Give the next members the state of `leader`, which has just replaced the owner."""
         ctx = self._ctx
-        skips = len(ctx.liveness.silent - {batch.failure.owner})
+        skips = len(ctx.liveness.echoes.dead - {batch.failure.owner})
         for member in islice(filter(self._is_unchanged, batch.members.values()), PIECE):
             group = ctx.groups.of(member)
             in_batch = (each for each in group.announcements if each.key in batch.members)
@@ -155,7 +155,7 @@ class Batches:
                 is_pinned = member.forecast is not None and member.forecast.is_pinned
                 ctx.groups.write(group, ctx.node, (), is_pinned=is_pinned, skips=skips, now=ctx.now)
             for each in sharers:
-                each.enter(leader.state)
+                each.state = leader.state
                 each.answering = replace(decision, addresses=each.addresses)
                 each.stand_in = None
                 self._queue_behind_takeover(each.key)
@@ -175,7 +175,7 @@ class Batches:
         facts = ctx.replica.facts.get(owner)
         if facts is None or not ctx.liveness.status(owner, now=ctx.now).needs_successor(ctx.now):
             return None
-        if ctx.liveness.fails_probes(owner):  # each address decides whether it is pinned
+        if ctx.liveness.speakers.fails_probes(owner):  # each address decides whether it is pinned
             return None
         interfaces = (*ctx.own_interfaces.by_name.values(), *facts.interfaces)
         subnets = dict.fromkeys(own.network for each in interfaces for own in each.addresses)

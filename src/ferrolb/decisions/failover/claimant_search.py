@@ -20,20 +20,18 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.failover.announcement import Announcement
     from ferrolb.decisions.failover.groups import Groups
+    from ferrolb.decisions.failover.prober import Prober
     from ferrolb.decisions.failover.states import PeerAnnouncement
     from ferrolb.model import IPAddress, MacAddress, NodeName
 
 PAUSE_S: Final = 2.0
 """The ordinary time between two probes of one speaker."""
 
-PAUSE_PER_OWNER_S: Final = 0.5
-"""Owners that reach each other send at most two probes a second together."""
-
 BACKOFF: Final = 0.1
 """The pause is at least this share of the time for which the search has found nothing."""
 
-HURRIED_S: Final = 0.5
-"""The pause while a claimant that has one of this node's addresses is asked for the others.
+MIN_PAUSE_S: Final = 0.5
+"""The least time between two probes of all owners together, or to one claimant.
 
 Each address costs both nodes two frames. That is far below the limit of ARP inspection, and within
 the replies to probes that the claimant's ARP budget allows.
@@ -50,31 +48,27 @@ class ClaimantSearch:
         self,
         node: NodeName,
         groups: Groups,
+        prober: Prober,
         *,
         ask_all: Callable[[IPAddress, float], None],
-        ask_one: Callable[[Probe, float], None],
     ) -> None:
-        """Create an idle search, which broadcasts by `ask_all` and sends unicast by `ask_one`."""
+        """Create an idle search, which broadcasts by `ask_all`."""
         self._node = node
         self._groups = groups
         self._ask_all = ask_all
-        self._ask_one = ask_one
+        self._prober = prober
         self._present: Set[NodeName] = frozenset()
-        self._lost_at: dict[NodeName, float] = {}  # of the missing speakers; -inf if never met
+        self.lost_at: dict[NodeName, float] = {}
+        """When each speaker went missing from the gossip; -inf if it has never been there."""
         self._since = -inf
         self._due = inf
         self._round: list[IPAddress] = []
         self._claimant: PeerAnnouncement | None = None  # the only node that this round asks
         self._unanswered: tuple[IPAddress, MacAddress] | None = None
 
-    @property
-    def missing(self) -> Set[NodeName]:
-        """The nodes that should have a speaker, which is not in the gossip or is suspected."""
-        return self._lost_at.keys()
-
     def has_missed_move(self, claimant: NodeName, announcement: Announcement) -> bool:
         """Return whether this node took an address from a claimant that has been missing since."""
-        lost_at = self._lost_at.get(claimant, -inf)
+        lost_at = self.lost_at.get(claimant, -inf)
         return announcement.moved_from == claimant and announcement.moved_at > lost_at - NOTICE_S
 
     def on_members(self, present: Set[NodeName], *, left: Set[NodeName], now: float) -> None:
@@ -82,18 +76,18 @@ class ClaimantSearch:
 
         Those that have `left` on purpose are not missing. If a new one follows, it will search.
         """
-        lost_at = self._lost_at | dict.fromkeys(self._present - present, now)
+        lost_at = self.lost_at | dict.fromkeys(self._present - present, now)
         self._present = present
         self._set_missing({name: at for name, at in lost_at.items() if name not in left}, now)
 
     def on_listed(self, nodes: Set[NodeName], *, now: float) -> None:
         """Set the nodes that have a speaker's Pod. No speaker is missing on any other."""
-        self._set_missing({name: self._lost_at.get(name, -inf) for name in nodes}, now)
+        self._set_missing({name: self.lost_at.get(name, -inf) for name in nodes}, now)
 
     def reset_backoff(self, *, now: float) -> None:
         """Probe at the ordinary pace again, because a claimant has become more likely."""
         self._since = now
-        if self._lost_at:
+        if self.lost_at:
             self._due = min(self._due, now + PAUSE_S)
 
     def ask_for_all(self, claimant: PeerAnnouncement, *, now: float) -> None:
@@ -101,10 +95,10 @@ class ClaimantSearch:
 
         It is asked by unicast: a switch that answers broadcasts names only the last announcer.
         """
-        if self._claimant is None and claimant.node in self._lost_at:
+        if self._claimant is None and claimant.node in self.lost_at:
             self._claimant = claimant
             self._round = self._answered_addresses()
-            self._due = min(self._due, now + HURRIED_S)
+            self._due = min(self._due, now + MIN_PAUSE_S)
 
     def take_reply(self, ip: IPAddress, mac: MacAddress) -> bool:
         """Return whether a gratuitous frame is just the reply to the last unicast probe."""
@@ -128,12 +122,12 @@ class ClaimantSearch:
         if self._claimant is not None:
             ip = self._round.pop()
             self._unanswered = (ip, self._claimant.mac)
-            self._ask_one(Probe(self._claimant.interface, ip, self._claimant.mac), now)
-            self._due = now + HURRIED_S
+            self._prober.send_once(Probe(self._claimant.interface, ip, self._claimant.mac), now=now)
+            self._due = now + MIN_PAUSE_S
             return
         if self._round:
             self._ask_all(self._round.pop(), now)
-        shared_s = PAUSE_PER_OWNER_S * len(self._present & owners)
+        shared_s = MIN_PAUSE_S * len(self._present & owners)
         self._due = now + max(PAUSE_S, shared_s, BACKOFF * (now - self._since))
 
     def _answered_addresses(self) -> list[IPAddress]:
@@ -145,19 +139,19 @@ class ClaimantSearch:
     def _may_have_claimant(self, announcement: Announcement) -> bool:
         state = announcement.state
         if isinstance(state, StandingIn):
-            return any(name != state.owner for name in self.missing)
+            return any(name != state.owner for name in self.lost_at)
         return isinstance(state, Owning)
 
     def _set_missing(self, candidates: dict[NodeName, float], now: float) -> None:
-        known = self._lost_at
-        self._lost_at = {
+        known = self.lost_at
+        self.lost_at = {
             name: at
             for name, at in candidates.items()
             if name != self._node and name not in self._present
         }
-        if not self._lost_at:
+        if not self.lost_at:
             self._due = inf
             self._unanswered = None
-        elif self._lost_at.keys() - known.keys():
+        elif self.lost_at.keys() - known.keys():
             self._round = []
             self.reset_backoff(now=now)

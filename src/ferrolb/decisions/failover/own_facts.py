@@ -26,39 +26,32 @@ class OwnFacts:
         self._inbox = inbox
         self.are_too_large = False
         """Whether this node's interface list and gossip metadata are too large to publish."""
-        self._metadata = b""
-        self._is_shutting_down = False
-        self._macs: frozenset[MacAddress] = frozenset()
+        self._facts = Facts()
 
     def set_kubelet(self, *, has_stopped: bool) -> None:
-        """Tell the other speakers whether this node's kubelet has stopped.
-
-        If it has, the node is shutting down, so they will not wait for this speaker to restart.
-        """
-        if has_stopped != self._is_shutting_down:
-            self._pending.must_review = True
-        self._is_shutting_down = has_stopped
+        """Tell the others whether this node shuts down, so that they await no restart."""
+        self._set(replace(self._facts, is_shutting_down=has_stopped))
 
     def set_macs(self, macs: frozenset[MacAddress]) -> None:
         """Set this node's MAC addresses, by which speakers recognize its ARP and NDP frames."""
-        self._macs = macs
-        self._pending.must_review = True
+        self._set(replace(self._facts, macs=macs))
 
     def set_metadata(self, metadata: bytes) -> None:
         """Set the metadata that this speaker sends to the others along with its interface list."""
-        self._metadata = metadata
-        self._pending.must_review = True
+        self._set(replace(self._facts, metadata=metadata))
+
+    def _set(self, facts: Facts) -> None:
+        self._pending.must_review |= facts != self._facts
+        self._facts = facts
 
     def publish(self, *, is_returning: bool, sees_plain_speaker: bool, now: float) -> None:
         """Send this node's interfaces and state to the other speakers, if they have changed."""
         before = self._replica.facts[self._ctx.node]
-        facts = Facts(
+        facts = replace(
+            self._facts,
             interfaces=self._ctx.own_interfaces.published(),
             is_returning=is_returning,
             sees_plain_speaker=sees_plain_speaker,
-            is_shutting_down=self._is_shutting_down,
-            metadata=self._metadata,
-            macs=self._macs,
         )
         self.are_too_large = not fits(facts)
         if self.are_too_large:

@@ -85,7 +85,7 @@ def seek_new_owner(
     Its records do not arrive, and a switch may have hidden its announcements. If it replies, it
     gets a veto.
     """
-    missing = ctx.claimant_search.missing
+    missing = ctx.claimant_search.lost_at.keys()
     if verdict.is_member or verdict.node not in missing or len(missing) == 1:
         return False
     announcement = ev.announcement

@@ -74,7 +74,7 @@ def _decide_as_elected(
         result = ctx.prober[target]
         if result.answer == claimant.mac:
             ev.dependencies.append(target)
-            ev.announcement.enter(Deferring(claimant))
+            ev.announcement.state = Deferring(claimant)
             return Withhold(reason=WithholdReason.NOT_OWNER)
         if result.is_pending:
             ev.dependencies.append(target)

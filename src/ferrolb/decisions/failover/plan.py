@@ -44,7 +44,7 @@ This is several times what a run takes per address, which limits its share of th
 """
 
 
-class Urgency(Enum):
+class SuccessorNeed(Enum):
     """Whether an address needs a node to replace its owner: no, now, or as a precaution."""
 
     NONE = auto()
@@ -76,7 +76,7 @@ class Placed:
     """The nodes that may take the address, the most preferred one first."""
     owner: NodeName | None
     """The node that has the address; None if there is none, or it cannot keep it."""
-    urgency: Urgency = Urgency.NONE
+    urgency: SuccessorNeed = SuccessorNeed.NONE
     may_part: bool = False
     """Whether the address may leave a working node to spread its Service's addresses over nodes.
 
@@ -95,7 +95,7 @@ def placed(
     placing: Placing,
     *,
     owner: NodeName | None,
-    urgency: Urgency = Urgency.NONE,
+    urgency: SuccessorNeed = SuccessorNeed.NONE,
 ) -> Placed:
     """Build the input for balancing one address over nodes, from its node ranking and owner."""
     return Placed(
@@ -104,7 +104,7 @@ def placed(
         spread=placing.spread,
         able=tuple(node for node in order if node in placing.able),
         owner=owner,
-        urgency=Urgency.NONE if owner is None else urgency,
+        urgency=SuccessorNeed.NONE if owner is None else urgency,
         may_part=placing.failback_s < inf,
         may_even_out=placing.failback_s < inf and placing.evens_out,
     )
@@ -131,7 +131,9 @@ def next_nodes(addresses: Iterable[Placed]) -> dict[IPAddress, NodeName]:
     for address in ordered:
         _count(address, address.owner, loads, 1)
     chosen = _choose([address for address in ordered if address.owner is None], loads)
-    working = [address for address in ordered if address.owner and address.urgency is Urgency.NONE]
+    working = [
+        address for address in ordered if address.owner and address.urgency is SuccessorNeed.NONE
+    ]
     # Addresses that are on their most preferred node are the last to move.
     for address in sorted(working, key=lambda address: address.able[0] == address.owner):
         node = _better_node(address, loads)
@@ -139,7 +141,7 @@ def next_nodes(addresses: Iterable[Placed]) -> dict[IPAddress, NodeName]:
             chosen[address.ip] = node
             _count(address, address.owner, loads, -1)
             _count(address, node, loads, 1)
-    for urgency in (Urgency.NOW, Urgency.IN_RESERVE):
+    for urgency in (SuccessorNeed.NOW, SuccessorNeed.IN_RESERVE):
         chosen |= _choose([address for address in ordered if address.urgency is urgency], loads)
     return chosen
 

@@ -5,7 +5,8 @@ network. Gateway, latest client, router and other nodes are asked together. A cl
 BGP message alone is no proof, since this node may receive and not send.
 
 Then the owning node gets unicast ARP or NDP probes on each segment. A reply from its speaker is a
-*veto*: it prevents the takeover.
+*veto*: it prevents the takeover. But a speaker's packet socket also works on a node that drops or
+misroutes all IP traffic. So the veto ends if the forwarding check proves that.
 
 The checks run once per owning node, however many addresses it has.
 
@@ -23,6 +24,8 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover.dependencies import ProbeTarget, Takeover
+from ferrolb.decisions.failover.requests import POLLING_S, WAITS_S
+from ferrolb.decisions.failover.turns import FRESH_S
 from ferrolb.decisions.liveness import EchoTarget, Reachability
 
 if TYPE_CHECKING:
@@ -32,7 +35,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.evaluation import Evaluation
     from ferrolb.decisions.failover.known_hosts import KnownHosts
     from ferrolb.decisions.failover.prober import Prober
-    from ferrolb.decisions.liveness import EchoMonitor, Liveness
+    from ferrolb.decisions.liveness import Liveness
     from ferrolb.model import NodeName
     from ferrolb.protocols.records import NodeInterface
 
@@ -40,21 +43,14 @@ WITNESS_S: Final = 0.05
 """How long a takeover waits for a witness, if this node knows no gateway and no third node."""
 
 CUT_OFF_S: Final = 10.0
-CLIENT_S: Final = 1.0
 """A node that has also lost its gateway or a third node is probably cut off, and takes nothing.
 
 It would draw clients away from a working node. But some clients answer no probe. So it announces
-after `CUT_OFF_S`, if a request has shown at least `CLIENT_S` earlier that it receives.
+after `CUT_OFF_S`, if a request has shown at least `WAITS_S` earlier that it receives.
 """
 
-NEW_CLIENT_S: Final = 0.2
-"""The least time between two evaluations that clients' requests cause during a takeover."""
-
-FRESH_S: Final = 0.1
-"""If a witness answers so soon after a stranger has stopped, the stranger is not asked again."""
-
-KEPT_S: Final = 1.0
-"""A witness still counts for so long, if the takeover has to wait again."""
+CONFIRMED_S: Final = 0.1
+"""Do not probe a non-member again if this node's connectivity is confirmed within this time."""
 
 WITNESSES: Final = 2
 """How many other nodes this node pings before it takes over a failed node's addresses.
@@ -63,7 +59,7 @@ A reply shows that this node is not itself cut off from the network.
 """
 
 
-class Finding(Enum):
+class CheckResult(Enum):
     """The result of the checks. Its value says why this node waits, if it does."""
 
     CHECKING = "the checks have not ended"
@@ -104,18 +100,16 @@ class Takeovers:
     def __init__(
         self,
         node: NodeName,
+        liveness: Liveness,
         *,
         cluster: Cluster,
         hosts: KnownHosts,
-        liveness: Liveness,
-        watch: EchoMonitor,
         prober: Prober,
     ) -> None:
         self._node = node
         self._cluster = cluster
         self._liveness = liveness
         self._hosts = hosts
-        self._watch = watch
         self._prober = prober
         self._checks: dict[NodeName, _Checks] = {}
 
@@ -146,7 +140,7 @@ class Takeovers:
         for owner, checks in self._checks.items():
             if checks.witnessed_at is not None or interface not in checks.interfaces:
                 continue
-            if now >= checks.last_request_at + NEW_CLIENT_S:
+            if now >= checks.last_request_at + POLLING_S:
                 checks.first_request_at = min(checks.first_request_at, now)
                 checks.last_request_at = now
                 owners.append(owner)
@@ -160,7 +154,7 @@ class Takeovers:
         interfaces: Sequence[NodeInterface],
         is_segment_alone: bool,
         vetoes: Iterable[ProbeTarget],
-    ) -> Finding:
+    ) -> CheckResult:
         """Return whether this node may take `owner`'s addresses, and request the probes for that.
 
         Args:
@@ -184,22 +178,24 @@ class Takeovers:
             self._seek_witness(owner, ev, interfaces, is_segment_alone=is_segment_alone)
 
         if checks.witnessed_at is not None:
-            if ev.now < checks.since + FRESH_S:
+            if ev.now < checks.since + CONFIRMED_S:
                 vetoes = [veto for veto in vetoes if veto not in checks.silent]
-            return self._objection(ev, vetoes, since=checks.witnessed_at) or Finding.FREE
+            return self._objection(ev, vetoes, since=checks.witnessed_at) or CheckResult.FREE
         if ev.wait_until(_witness_deadline(checks)):
-            return self._objection(ev, vetoes, since=checks.since) or Finding.FREE_WITHOUT_WITNESS
-        return Finding.NO_WITNESS
+            return (
+                self._objection(ev, vetoes, since=checks.since) or CheckResult.FREE_WITHOUT_WITNESS
+            )
+        return CheckResult.NO_WITNESS
 
     def keep_witness(self, owner: NodeName, ev: Evaluation) -> None:
-        """Keep the checks while their witness counts, although the takeover is not due.
+        """Keep a successful connectivity check for `FRESH_S`, although the takeover is not due.
 
-        A witness has `owner` pinged anew, so it is only doubted again, and back in line for other
+        That check restarts the count of missed pings, which makes `owner` a successor for other
         nodes' addresses. If that ended the checks, their repetition would exceed the ARP rate
         limit, and two dead owners would hold up each other's takeover in turn.
         """
         witnessed_at = self._checks[owner].witnessed_at if owner in self._checks else None
-        if witnessed_at is not None and not ev.wait_until(witnessed_at + KEPT_S):
+        if witnessed_at is not None and not ev.wait_until(witnessed_at + FRESH_S):
             ev.dependencies.append(Takeover(owner))
 
     def awaits_clients(self, owner: NodeName) -> bool:
@@ -218,7 +214,7 @@ class Takeovers:
 
     def _objection(
         self, ev: Evaluation, vetoes: Iterable[ProbeTarget], *, since: float
-    ) -> Finding | None:
+    ) -> CheckResult | None:
         """Request the probes for a veto; return why to wait, or None if all have timed out.
 
         During a veto, the probes of silent speakers end. Their result would grow stale, and count
@@ -228,9 +224,9 @@ class Takeovers:
         answered = [target for target in targets if self._prober[target].answer]
         ev.dependencies += answered or targets
         if answered:
-            return Finding.VETOED
+            return CheckResult.VETOED
         if any(self._prober[target].is_pending for target in targets):
-            return Finding.CHECKING
+            return CheckResult.CHECKING
         return None
 
     def _seek_witness(
@@ -258,7 +254,7 @@ class Takeovers:
         else:
             candidates = map(EchoTarget, sorted(others))
             # These nodes may be shutting down, so only an answer means something.
-            unsure = set(liveness.restarting(now=ev.now)) - both
+            unsure = set(liveness.speakers.restarting(now=ev.now)) - both
         working = (target for target in candidates if target.node in others)
         pinged = list(islice(working, WITNESSES))
         ev.dependencies += inquiry.probes
@@ -266,16 +262,18 @@ class Takeovers:
         also_pinged = [*map(EchoTarget, sorted(unsure)[:WITNESSES])]
         ev.dependencies += also_pinged
         for target in (*pinged, *also_pinged):
-            self._watch.hasten(target, now=ev.now)
+            self._liveness.echoes.hasten(target, now=ev.now)
         checks.interfaces = checks.interfaces.union(names)
         checks.pinged = checks.pinged.union(pinged)
 
         has_asked = bool(inquiry.probes or pinged)
         has_gateway = any(name in self._hosts.gateways for name in names)
-        may_answer = inquiry.is_pending or Reachability.REACHABLE in map(self._watch.health, pinged)
+        may_answer = inquiry.is_pending or Reachability.REACHABLE in map(
+            self._liveness.echoes.health, pinged
+        )
         checks.may_be_answered = may_answer
-        dead = liveness.silent - unsure
-        lost = (dead | liveness.unheard(now=ev.now)) - both
+        dead = liveness.echoes.dead - unsure
+        lost = (dead | liveness.speakers.unheard(now=ev.now)) - both
         if not (is_segment_alone and has_asked):
             checks.counts_any_echo = True
         if (has_asked or lost) and not may_answer:
@@ -285,7 +283,7 @@ class Takeovers:
 
     def _on_witness(self, owner: NodeName, now: float) -> None:
         checks = self._checks[owner]
-        self._watch.recount(owner, was_cut_off=checks.was_cut_off, now=now)
+        self._liveness.echoes.recount(owner, was_cut_off=checks.was_cut_off, now=now)
         checks.witnessed_at = now
         checks.was_cut_off = False
 
@@ -294,4 +292,4 @@ def _witness_deadline(checks: _Checks) -> float:
     """Return from when a takeover goes on although no host has answered."""
     if not checks.knows_others:
         return checks.since + WITNESS_S
-    return max(checks.since + CUT_OFF_S, checks.first_request_at + CLIENT_S)
+    return max(checks.since + CUT_OFF_S, checks.first_request_at + WAITS_S)

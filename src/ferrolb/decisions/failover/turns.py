@@ -10,7 +10,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover.actions import CheckApi
-from ferrolb.decisions.failover.dependencies import ApiAnswer, BusyPing, GossipPort, Owner
+from ferrolb.decisions.failover.dependencies import GossipPort, Owner, SpeakerPing, Wait
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -30,13 +30,13 @@ gossip port does not answer: a speaker that is cut off takes the address, and ca
 """
 
 SERVICES_PER_S: Final = 10
-"""For so many Services left on a failed node, a successor that answers pings gets one more second.
+"""Extend a responsive successor's turn by 1 s for so many Services on the failed node.
 
 With little CPU, it may need that long for its first address. A paused speaker answers no ping.
 """
 
 FRESH_S: Final = 1.0
-"""An answer of the API server vouches for this speaker's view for so long."""
+"""A reply of the API server, or of a witness, is valid for so long."""
 
 
 def line_of(first: NodeName | None, others: Iterable[NodeName]) -> list[NodeName]:
@@ -78,7 +78,7 @@ def await_turn(
     owner = None if ev.group.record is None else ev.group.record.node
     began = max(since + extra_s, last_active_at, ctx.liveness.last_death_at(besides=owner))
     if busy_s:
-        ev.dependencies += map(BusyPing, ahead)
+        ev.dependencies += map(SpeakerPing, ahead)
         last_heard_at = max(ctx.heard_at.get(name, -inf) for name in ahead)
         began = max(began, min(last_heard_at, since + busy_s))
     if not ev.wait_until(began + turns_s):
@@ -94,5 +94,5 @@ def await_api(ctx: Context, ev: Evaluation, *, since: float) -> bool:
     if ctx.api_answered_at + FRESH_S >= since:
         return True
     ctx.pending.add(CheckApi())
-    ev.dependencies.append(ApiAnswer())
+    ev.dependencies.append(Wait.API_ANSWER)
     return False

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ferrolb.model import Endpoints, IPAddress, NodeName, PoolName
 
 
-class Path(IntEnum):
+class PodPath(IntEnum):
     """Where the Pods are to which a node forwards an address. The longest path comes first."""
 
     REMOTE = auto()
@@ -34,13 +34,13 @@ class EntryPoint(NamedTuple):
 class Lane(NamedTuple):
     """A way through a node. All addresses that take it work or fail together."""
 
-    path: Path
+    path: PodPath
     is_on_host: bool
     entry_point: EntryPoint
 
     def shorter(self) -> list[Lane]:
         """Return the lanes that need only a part of what this one needs."""
-        return [self._replace(path=path) for path in Path if path > self.path]
+        return [self._replace(path=path) for path in PodPath if path > self.path]
 
 
 class Link(NamedTuple):
@@ -66,13 +66,13 @@ def pod_nodes_of(endpoints: Endpoints, *, is_local: bool) -> frozenset[NodeName]
     return endpoints.ready
 
 
-def path_through(node: NodeName, pod_nodes: frozenset[NodeName], *, is_local: bool) -> Path:
+def path_through(node: NodeName, pod_nodes: frozenset[NodeName], *, is_local: bool) -> PodPath:
     """Return where a node sends the traffic of a Service whose Pods are on `pod_nodes`."""
     if node not in pod_nodes:
-        return Path.REMOTE
+        return PodPath.REMOTE
     if is_local or len(pod_nodes) == 1:
-        return Path.LOCAL
-    return Path.BOTH
+        return PodPath.LOCAL
+    return PodPath.BOTH
 
 
 class Target(NamedTuple):
@@ -108,13 +108,13 @@ class Target(NamedTuple):
         """Whether its probes take all its links, if there are enough of them."""
         return self.counts or len(self.pod_nodes) == 1
 
-    def counts_on(self, path: Path) -> bool:
+    def counts_on(self, path: PodPath) -> bool:
         """Return whether failed probes can show a fault of a node that has this path to the Pods.
 
         A node with all the Pods applies their NetworkPolicy to the probe's own source, which a
         control has masqueraded.
         """
-        return self.counts and path is not Path.LOCAL
+        return self.counts and path is not PodPath.LOCAL
 
     @property
     def entry_point(self) -> EntryPoint:
@@ -129,7 +129,7 @@ class Target(NamedTuple):
         """Return whether a node may announce the address."""
         return self.passes(node) and (self.nodes is None or node in self.nodes)
 
-    def path(self, node: NodeName) -> Path:
+    def path(self, node: NodeName) -> PodPath:
         """Return where a node sends the address's traffic."""
         return path_through(node, self.pod_nodes, is_local=self.is_local or node in self.confined)
 
@@ -139,7 +139,7 @@ class Target(NamedTuple):
 
     def links(self, node: NodeName) -> frozenset[Link]:
         """Return the links from a node that the address's traffic may take."""
-        pod_nodes = () if self.path(node) is Path.LOCAL else self.pod_nodes - {node}
+        pod_nodes = () if self.path(node) is PodPath.LOCAL else self.pod_nodes - {node}
         return frozenset(
             Link(pod_node, self.is_on_host, self.entry_point) for pod_node in pod_nodes
         )

@@ -9,9 +9,9 @@ speaker that still reaches the node contradicts it, until it misses the node too
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from enum import Enum, IntEnum, auto
+from enum import IntEnum
 from math import inf
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.model.deadlines import DueQueue, earliest
 from ferrolb.protocols.arp_ndp import WINDOW_S
@@ -96,11 +96,20 @@ class Reachability(IntEnum):
     DEAD = 3
 
 
-class _Report(Enum):
-    """What this speaker has done about another one's report that a node is silent."""
+class Contact(NamedTuple):
+    """Whether this speaker reaches a node, and whether others do."""
 
-    UNANSWERED = auto()
-    CONTRADICTED = auto()
+    reachability: Reachability
+    missed_since: float
+    """When the first ping was sent that is still unanswered; infinity if there is none."""
+    has_answered: bool
+    is_reached_by_others: bool
+
+    @property
+    def is_alive(self) -> bool:
+        """Whether a reply shows that the node lives."""
+        is_known = self.has_answered or self.is_reached_by_others
+        return is_known and self.reachability is Reachability.REACHABLE
 
 
 @dataclass(slots=True)
@@ -176,12 +185,14 @@ class EchoMonitor:
         self._watched: dict[EchoTarget, _Watched] = {}
         self._due: DueQueue[EchoTarget] = DueQueue()
         self._reports: DueQueue[NodeName] = DueQueue()  # those of others, until they expire
-        self._reporters: dict[NodeName, dict[NodeName, _Report]] = {}  # by node, then by speaker
+        self._reporters: dict[NodeName, dict[NodeName, bool]] = {}  # True once contradicted
         self._reported_since: dict[NodeName, float] = {}
         self._single: DueQueue[NodeName] = DueQueue()
+        self.choose_beat: Callable[[EchoTarget, float], float] = lambda _target, usual_s: usual_s
+        """Returns the pause between a target's answered echoes, given that of its failover time."""
         self.contradictions: list[tuple[NodeName, NodeName]] = []
         """Pairs of a speaker to tell, and the node that answers here; the caller empties it."""
-        self.silent: set[NodeName] = set()
+        self.dead: set[NodeName] = set()
         """The nodes that count as dead: they have answered no ICMP echo for the failover time."""
         self.changed: list[EchoTarget] = []
         """The pinged nodes whose health has changed; the caller empties the list."""
@@ -219,20 +230,15 @@ class EchoMonitor:
                 self._due.set(target, now)
 
     def follow_failover_times(self, *, now: float) -> None:
-        """End the pauses between echoes that are too long for a node's new failover time."""
+        """End the pauses between echoes that are too long for a new failover time or subscriber."""
         for target, watched in self._watched.items():
-            if watched.beat_s > _beat_s(self.failover_s_of(target.node)):
+            if watched.beat_s > self.choose_beat(target, _beat_s(self.failover_s_of(target.node))):
                 self.hasten(target, now=now)
 
-    def doubted(self) -> dict[NodeName, float]:
-        """Return the nodes that this speaker or another misses, and since when."""
-        watched = (
-            (target.node, each.since)
-            for target, each in self._watched.items()
-            if target.address is None and each.health is not Reachability.REACHABLE
-        )
-        reported = self._reported_since.items()
-        return {node: at for node, at in reported if EchoTarget(node) not in self} | dict(watched)
+    def doubted(self) -> set[NodeName]:
+        """Return the nodes that this speaker or another misses."""
+        known = {*self._reported_since, *(target.node for target in self._watched)}
+        return {node for node in known if self.health(EchoTarget(node))}
 
     def health(self, target: EchoTarget) -> Reachability:
         """Return a node's health, judged by its replies to this speaker's ICMP echoes.
@@ -243,6 +249,12 @@ class EchoMonitor:
         if target in self._watched:
             return self._watched[target].health
         return Reachability.SUSPECT if self._is_reported(target) else Reachability.REACHABLE
+
+    def contact(self, target: EchoTarget) -> Contact:
+        """Return what is known about the way to a node."""
+        watched = self._watched.get(target) or _Watched()
+        has_answered = watched.answered_at > -inf
+        return Contact(self.health(target), watched.since, has_answered, bool(watched.reached_by))
 
     @property
     def has_news(self) -> bool:
@@ -255,8 +267,8 @@ class EchoMonitor:
     def __contains__(self, target: EchoTarget) -> bool:
         return target in self._watched
 
-    def silent_since(self, node: NodeName) -> float:
-        """Return when the first of the ICMP echoes that a node is not answering was sent."""
+    def missed_since(self, node: NodeName) -> float:
+        """Return when the first of a node's unanswered pings was sent."""
         return self._watched[EchoTarget(node)].since
 
     def is_missed_for(self, node: NodeName, seconds: float) -> bool:
@@ -313,19 +325,24 @@ class EchoMonitor:
         watched.reached_by.clear()
         self._set_health(target, Reachability.REACHABLE)
 
-    def on_report(self, node: NodeName, *, by: NodeName, for_s: float, now: float) -> None:
+    def on_report(
+        self, node: NodeName, *, by: NodeName, for_s: float, is_asked: bool = False, now: float
+    ) -> None:
         """Mark a node as possibly dead, and ask it at once, because another speaker misses it.
 
-        `for_s` is how long that speaker has missed it.
+        `for_s` is how long that speaker has missed it. If this one `is_asked` for a second
+        opinion, it pings the node for as long as the reports go on.
         """
         target = EchoTarget(node)
+        if is_asked:
+            self._watched.setdefault(target, _Watched(is_needed=False))
         if node not in self._reports and target not in self._watched:
             self.changed.append(target)
         self._reports.set(node, now + 2 * REPORT_S)
         self._reported_since.setdefault(node, self._credible_start(node, for_s, now))
         reporters = self._reporters.setdefault(node, {})
-        was_contradicted = reporters.get(by) is _Report.CONTRADICTED
-        reporters[by] = _Report.UNANSWERED
+        was_contradicted = reporters.get(by)
+        reporters[by] = False
         watched = self._watched.get(target)
         if watched is not None:
             self._drop_reached(target, [by], now)
@@ -393,7 +410,7 @@ class EchoMonitor:
                 self._drop_reached(target, old, now)
             watched.end_round()
             is_calm = watched.echoes_in_row >= STEADY and not self._is_reported(target)
-            watched.beat_s = beat_s if is_calm else BEAT_S
+            watched.beat_s = self.choose_beat(target, beat_s) if is_calm else BEAT_S
             tests_gossip_port = watched.filtered > 0 or watched.echoes_in_row == 0
             self._set_health(target, self._judge(target.node, watched))
             self._due.set(target, now + self._pause_s(target.node, watched, now))
@@ -411,10 +428,10 @@ class EchoMonitor:
         """Tell the speakers that miss a node that it answers here: once, and after each doubt."""
         reporters = self._reporters[node]
         was_doubted = watched.health is not Reachability.REACHABLE
-        for speaker, report in reporters.items():
-            if was_doubted or report is _Report.UNANSWERED:
+        for speaker, is_contradicted in reporters.items():
+            if was_doubted or not is_contradicted:
                 self.contradictions.append((speaker, node))
-                reporters[speaker] = _Report.CONTRADICTED
+                reporters[speaker] = True
 
     def _end_report(self, target: EchoTarget) -> None:
         del self._reporters[target.node]
@@ -497,6 +514,6 @@ class EchoMonitor:
         if target.address is not None:
             return
         if health is Reachability.DEAD:
-            self.silent.add(target.node)
+            self.dead.add(target.node)
         else:
-            self.silent.discard(target.node)
+            self.dead.discard(target.node)

@@ -5,11 +5,14 @@ from __future__ import annotations
 import hashlib
 from bisect import bisect_right
 from dataclasses import dataclass
+from enum import Enum, auto
 from functools import lru_cache
+from itertools import islice, takewhile
 from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.election import RECORDS
+from ferrolb.decisions.liveness.times import RECONNECT_S
 from ferrolb.model.deadlines import DueQueue
 
 if TYPE_CHECKING:
@@ -36,9 +39,6 @@ KUBELET_S: Final = 5.0
 A kubelet that has stopped earlier is reported by the speaker beside it.
 """
 
-PROBING_S: Final = 3.0
-"""The forwarding check reports a node without a speaker once probes have failed for so long."""
-
 LEAVING_S: Final = 1.5
 """Seconds after leaving the gossip in which a speaker may still answer ARP and NDP for handover."""
 
@@ -48,10 +48,20 @@ NO_GRACE: Final = -inf
 _LONG_AGO: Final = -inf
 """When a speaker has exited whose exit this one has not seen."""
 
-_RING_SIZE: Final = 2**64
-
 _NO_KUBELET: Final = "its kubelet has stopped"
 _FAILS_PROBES: Final = "probes through its node get no answer"
+
+
+class SpeakerState(Enum):
+    """What is known about a node's speaker. Unless it is running, it is *absent*."""
+
+    RUNNING = auto()
+    UNHEARD = auto()
+    """It may be paused, or cut off from the gossip."""
+    LEAVING = auto()
+    """It has just ended or said goodbye, and may still answer ARP and NDP."""
+    ENDED = auto()
+    """Its process has ended. The next one may be starting."""
 
 
 class Speaker(NamedTuple):
@@ -77,10 +87,7 @@ class _Absence:
 
 
 class Speakers:
-    """Tracks which nodes have a running speaker, and how long the others keep their addresses.
-
-    The methods' argument `now` is monotonic time in seconds.
-    """
+    """The gossip's members and the absent speakers. `now` is monotonic seconds."""
 
     def __init__(self, node: NodeName, *, grace_s: float, shortens_hangs: bool = True) -> None:
         self._node = node
@@ -126,7 +133,7 @@ class Speakers:
         )
         self._unmet = self._unmet.difference(members)
         self._review_awaited(now)
-        self._ring = sorted(self.running - {self._node}, key=_position)
+        self._ring = sorted(self.running | {self._node}, key=_position)
         self._ended_at = {name: at for name, at in self._ended_at.items() if now < at + LEAVING_S}
         for name in were_running - self.running:
             ended_at = self._ended_at.pop(name, None)
@@ -163,20 +170,15 @@ class Speakers:
             elif until > now:
                 self._grace_ends.set(name, until)
 
-    def on_ended(self, name: NodeName, *, now: float) -> None:
+    def on_ended(self, name: NodeName, *, said_goodbye: bool = False, now: float) -> None:
         """Record that a speaker exited: it left the gossip, or its kernel closed its sockets."""
+        if said_goodbye:  # it would have reported a stopped kubelet, so a refusal does not count
+            self._kubelet_open_at.pop(name, None)
+            self._goodbyes.add(name)
         if name in self.running:
             self._ended_at[name] = now
         else:
             self._note_exit(name, ended_at=now, now=now)
-
-    def on_goodbye(self, name: NodeName) -> None:
-        """Record a graceful exit, after which a refusal at the kubelet's port does not count.
-
-        If the kubelet had stopped, the speaker would have reported that itself.
-        """
-        self._kubelet_open_at.pop(name, None)
-        self._goodbyes.add(name)
 
     def take_goodbyes(self) -> set[NodeName]:
         """Return the speakers that have exited gracefully since the last call."""
@@ -222,7 +224,7 @@ class Speakers:
 
         Probes also fail while a node is cut off. Then the echoes decide, by its failover time.
         """
-        if report.fails_probes and self._was_unreachable(report.node, since=now - PROBING_S):
+        if report.fails_probes and self._was_unreachable(report.node, since=now - RECONNECT_S):
             return False
         reason = _FAILS_PROBES if report.fails_probes else _NO_KUBELET
         return self.end_grace(report.node, reason)
@@ -288,33 +290,31 @@ class Speakers:
         """Return whether an absent speaker is known to have exited, and is not just silent."""
         return name in self._absences and self._absences[name].ended_at is not None
 
-    def is_leaving(self, name: NodeName, *, now: float) -> bool:
-        """Return whether a speaker left so recently that it may still answer ARP and NDP."""
-        ended_at = self._absences[name].ended_at if name in self._absences else None
-        return ended_at is not None and now < ended_at + LEAVING_S
+    def state(self, name: NodeName, *, now: float) -> SpeakerState:
+        """Return what is known about an absent speaker."""
+        ended_at = self._absences[name].ended_at
+        if ended_at is None:
+            return SpeakerState.UNHEARD
+        return SpeakerState.LEAVING if now < ended_at + LEAVING_S else SpeakerState.ENDED
 
-    def before(self, count: int) -> list[NodeName]:
-        """Return so many running speakers that precede this one in the ring of `after`."""
-        own = bisect_right(self._ring, _position(self._node), key=_position)
-        return [self._ring[own - step - 1] for step in range(min(count, len(self._ring)))]
+    def ring(self, start: NodeName, *, step: int = 1) -> Iterator[NodeName]:
+        """Yield this node and those with a running speaker, going round a hash ring from `start`.
 
-    def after(self, name: NodeName) -> Iterator[NodeName]:
-        """Yield the running speakers between node `name` and this node, in hash ring order.
-
-        They take precedence over this speaker in monitoring that node, and in answering ARP and NDP
-        for it. The ring is sorted by the hashes of the node names. Sorting by name would make
-        neighbours of the nodes of one rack, which fail together.
+        Sorting by name would make neighbours of the nodes of one rack, which fail together.
         """
         ring = self._ring
-        start = _position(name)
-        own_distance = (_position(self._node) - start) % _RING_SIZE
-        first = bisect_right(ring, start, key=_position)
-        for step in range(len(ring)):
-            other = ring[(first + step) % len(ring)]
-            distance = (_position(other) - start) % _RING_SIZE
-            if other == name or distance > own_distance:
-                return
-            yield other
+        first = bisect_right(ring, _position(start), key=_position) - (step < 0)
+        names = (ring[(first + step * number) % len(ring)] for number in range(len(ring)))
+        return (name for name in names if name != start)
+
+    def before(self, count: int) -> list[NodeName]:
+        """Return so many running speakers that precede this one in the ring."""
+        return [*islice(self.ring(self._node, step=-1), count)]
+
+    def after(self, name: NodeName) -> Iterator[NodeName]:
+        """Yield the speakers that precede this one in monitoring a node, and in standing in."""
+        others = () if name == self._node else self.ring(name)
+        return takewhile(lambda other: other != self._node, others)
 
     def next_deadline(self) -> float:
         """Return the earliest time at which an absent speaker may lose its addresses."""

@@ -1,4 +1,4 @@
-"""Turns all that is known about another node into one verdict, with its reason.
+"""Turns all that is known about another node into one status, with its reason.
 
 A "no" counts only while no other source says "yes" to the same question:
 
@@ -15,33 +15,19 @@ question of `witnesses`.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import Enum, auto
 from math import inf
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.liveness.echoes import EchoTarget, Reachability
-from ferrolb.decisions.liveness.speakers import NO_GRACE
-from ferrolb.decisions.liveness.times import REBOOT_S
+from ferrolb.decisions.election import read_report
+from ferrolb.decisions.liveness.echoes import EchoMonitor, EchoTarget, Reachability
+from ferrolb.decisions.liveness.speakers import NO_GRACE, Speakers, SpeakerState
+from ferrolb.decisions.liveness.times import MAX_FAILOVER_S, PHYSICAL_FAILOVER_S
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Set
 
-    from ferrolb.decisions.liveness.echoes import EchoMonitor
-    from ferrolb.decisions.liveness.speakers import Speakers
     from ferrolb.model import NodeName
     from ferrolb.protocols.records import Facts
-
-
-class SpeakerState(Enum):
-    """What is known about a node's speaker. Unless it is running, it is *absent*."""
-
-    RUNNING = auto()
-    UNHEARD = auto()
-    """It may be paused, or cut off from the gossip."""
-    LEAVING = auto()
-    """It has just ended or said goodbye, and may still answer ARP and NDP."""
-    ENDED = auto()
-    """Its process has ended. The next one may be starting."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,83 +70,74 @@ class NodeStatus:
 
 
 class Liveness:
-    """Judges other nodes. `now` is monotonic seconds."""
+    """The failure detector of the speaker on `node`. `now` is monotonic seconds."""
 
     def __init__(
-        self, speakers: Speakers, watch: EchoMonitor, facts: Mapping[NodeName, Facts]
+        self,
+        node: NodeName,
+        facts: Mapping[NodeName, Facts],
+        *,
+        failover_s: float,
+        grace_s: float,
+        shortens_hangs: bool = True,
+        now: float,
     ) -> None:
-        self._speakers = speakers
-        self._watch = watch
+        """`failover_s` applies to a node whose speaker has published no failover time."""
         self._facts = facts
+        self._failover_s = failover_s
+        self.speakers: Final = Speakers(node, grace_s=grace_s, shortens_hangs=shortens_hangs)
+        self.echoes: Final = EchoMonitor(self.failover_s_of, now=now)
 
-    @property
-    def present(self) -> Set[NodeName]:
-        """The nodes whose speaker is in the gossip, and is not suspected."""
-        return self._speakers.present
-
-    @property
-    def without_api(self) -> Set[NodeName]:
-        """The nodes whose speaker says that it lacks the API server."""
-        return self._speakers.without_api
+    def failover_s_of(self, node: NodeName) -> float:
+        """Return how long a node may be silent before it counts as dead."""
+        report = read_report(self._facts[node].metadata) if node in self._facts else None
+        if report is None or report.failover_s is None:
+            return self._failover_s
+        short_s = report.short_failover_s if self.speakers.has_ended(node) else None
+        return min(max(short_s or report.failover_s, PHYSICAL_FAILOVER_S), MAX_FAILOVER_S)
 
     def expected_back(self, *, now: float) -> dict[NodeName, float]:
         """Return the nodes whose speaker restarts or lacks the API server, and their deadlines."""
-        ends = {name: self.status(name, now=now).grace_end for name in self.restarting(now=now)}
-        return {**self._speakers.awaited_until, **ends}
-
-    @property
-    def silent(self) -> Set[NodeName]:
-        """The nodes that count as dead."""
-        return self._watch.silent
+        ends = {
+            name: self.status(name, now=now).grace_end for name in self.speakers.restarting(now=now)
+        }
+        return {**self.speakers.awaited_until, **ends}
 
     def last_death_at(self, *, besides: NodeName | None) -> float:
         """Return when the latest of the other dead nodes began to count as dead."""
-        watch = self._watch
-        dead = (node for node in watch.silent if node != besides)
-        ends = (watch.silent_since(node) + watch.failover_s_of(node) for node in dead)
+        dead = self.echoes.dead - {besides}
+        ends = (self.echoes.missed_since(node) + self.failover_s_of(node) for node in dead)
         return max(ends, default=-inf)
 
     def are_failing_together(self, owner: NodeName, others: Iterable[NodeName]) -> bool:
         """Return whether these nodes fail along with an owner whose probes begin early."""
-        healths = (self._watch.health(EchoTarget(node)) for node in (owner, *others))
-        return self._watch.has_long_lead(owner) and min(healths) >= Reachability.FAILING
+        healths = (self.echoes.health(EchoTarget(node)) for node in (owner, *others))
+        return self.echoes.has_long_lead(owner) and min(healths) >= Reachability.FAILING
 
-    def may_reboot_unseen(self, node: NodeName) -> bool:
-        """Return whether a node could reboot within its failover time."""
-        return self._watch.failover_s_of(node) > REBOOT_S
-
-    def is_pinged(self, node: NodeName) -> bool:
-        """Return whether this speaker pings a node itself."""
-        return EchoTarget(node) in self._watch
-
-    def unheard(self, *, now: float) -> Set[NodeName]:
-        """Return the nodes whose speaker may only be paused or cut off, while its grace lasts."""
-        return self._speakers.unheard(now=now)
+    def is_shutting_down(self, node: NodeName) -> bool:
+        """Return whether a node's speaker has reported that its kubelet has stopped."""
+        return node in self._facts and self._facts[node].is_shutting_down
 
     def candidates(self, *, without: NodeName, now: float) -> Set[NodeName]:
         """Return the nodes that may replace a failing one: their speaker may run, and they live."""
-        return self._speakers.present.union(self.unheard(now=now)) - self.silent - {without}
-
-    def restarting(self, *, now: float) -> Set[NodeName]:
-        """Return the nodes whose speaker has ended, while its grace lasts."""
-        return self._speakers.restarting(now=now)
-
-    def fails_probes(self, node: NodeName) -> bool:
-        """Return whether the forwarding check has ended the grace of a node's absent speaker."""
-        return self._speakers.fails_probes(node)
+        return (
+            self.speakers.present.union(self.speakers.unheard(now=now))
+            - self.echoes.dead
+            - {without}
+        )
 
     def has_lost_all(self, owner: NodeName) -> bool:
         """Return whether this speaker has lost contact with `owner` and all of the other nodes.
 
         That suggests that this node is cut off. It is False in a cluster of two nodes.
         """
-        is_alone = len(self._speakers.members) <= 1
+        is_alone = len(self.speakers.members) <= 1
         knew_third_node = len(self._facts.keys() - {owner}) > 1
-        return is_alone and knew_third_node and not self._speakers.has_ended(owner)
+        return is_alone and knew_third_node and not self.speakers.has_ended(owner)
 
     def working(self) -> Set[NodeName]:
         """Return the nodes that have a running speaker, and do not count as dead."""
-        return self._speakers.running - self._watch.silent
+        return self.speakers.running - self.echoes.dead
 
     def status(
         self, node: NodeName, segments: Iterable[EchoTarget] = (), *, now: float
@@ -169,8 +146,8 @@ class Liveness:
 
         If its speaker is down, also use the pings on `segments`.
         """
-        speakers = self._speakers
-        kernel = self._watch.health(EchoTarget(node))
+        speakers = self.speakers
+        kernel = self.echoes.health(EchoTarget(node))
         if node in speakers.running:
             if kernel is Reachability.REACHABLE:
                 return NodeStatus(node=node)
@@ -179,11 +156,11 @@ class Liveness:
             )
         grace_end = speakers.grace_end(node, now=now)
         cause = speakers.why_no_grace(node)
-        if node in self._facts and self._facts[node].is_shutting_down:
+        if self.is_shutting_down(node):
             grace_end = NO_GRACE
             cause = "its kubelet has stopped"
-        health = max((kernel, *map(self._watch.segment_health, segments)))
-        presence = self._presence(node, now)
+        health = max((kernel, *map(self.echoes.segment_health, segments)))
+        presence = speakers.state(node, now=now)
         absence = "is not heard" if presence is SpeakerState.UNHEARD else "has ended"
         reason = f"the speaker of {node} {absence}"
         if kernel is not Reachability.REACHABLE:
@@ -201,19 +178,6 @@ class Liveness:
             grace_end=grace_end,
             reason=reason,
         )
-
-    def with_health(
-        self, verdict: NodeStatus, segments: Iterable[EchoTarget], *, now: float
-    ) -> NodeStatus:
-        """Update a verdict with the pings on `segments`, unless the node's grace was cut short."""
-        if verdict.grace_end == NO_GRACE:
-            return verdict
-        return self.status(verdict.node, segments, now=now)
-
-    def _presence(self, node: NodeName, now: float) -> SpeakerState:
-        if self._speakers.is_leaving(node, now=now):
-            return SpeakerState.LEAVING
-        return SpeakerState.ENDED if self._speakers.has_ended(node) else SpeakerState.UNHEARD
 
 
 def _unreachable_reason(node: NodeName) -> str:

@@ -24,6 +24,12 @@ VIRTUAL_FAILOVER_S: Final = 3.0
 REBOOT_S: Final = 1.0
 """No reboot takes less. With a longer failover time, one may pass for a pause."""
 
+RECONNECT_S: Final = 3.0
+"""After a link was down, failures prove nothing for so long.
+
+The kernel repeats an ARP request once a second, and the forwarding check reports late.
+"""
+
 MAX_FAILOVER_S: Final = 30.0
 """Soon after this time, Kubernetes declares the node not ready."""
 

@@ -82,16 +82,16 @@ class Witnesses:
             for each in asked
         )
 
-    def is_connected(self, asked: Collection[Witness], *, since: float) -> bool:
+    def is_connected(self, asked_at: Mapping[Witness, float], *, since: float) -> bool:
         """Return whether one of these witnesses has been heard since that time, and still is.
 
-        It is if it has answered its latest request, or has sent a BGP message instead.
+        It is if it has answered the request of the given time, or has sent a BGP message instead.
         """
         routers = self.routers()
-        for witness in asked:
+        for witness, at in asked_at.items():
             router = routers.get(witness.host, _NO_CONTACT)
             heard_at = max(self._answered_at.get(witness, -inf), router.message_at)
-            if heard_at >= max(since, self.asked_at(witness)) or router.bfd_at >= since:
+            if heard_at >= max(since, at) or router.bfd_at >= since:
                 return True
         return False
 

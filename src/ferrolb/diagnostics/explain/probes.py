@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ferrolb.decisions.announce import addresses_of
-from ferrolb.decisions.forwarding import Path, path_through, pod_nodes_of
+from ferrolb.decisions.forwarding import PodPath, path_through, pod_nodes_of
 from ferrolb.diagnostics.explain.clients import shuts_out
 from ferrolb.diagnostics.explain.gossip import cut_off_nodes, silent_nodes
 from ferrolb.diagnostics.explain.silent_endpoints import stranded_services
@@ -92,14 +92,14 @@ class ProbeReports:
             ]
             same = [lane for lane in lanes if lane.path == path.name.lower()]
             # the way to remote Pods includes all that local ones need
-            comparable = lanes if path is Path.LOCAL else same
+            comparable = lanes if path is PodPath.LOCAL else same
             # topology hints can put the Service into a shorter lane
             is_answering = node in self._answering_nodes(destination)
             if is_answering or any(lane.answered for lane in comparable):
                 forwarding.add(node)
                 continue
             # on the Pods' own node, another Service may be silent by its own NetworkPolicy
-            others = set() if path is Path.LOCAL else self._controls_of(same)
+            others = set() if path is PodPath.LOCAL else self._controls_of(same)
             controls |= others
             is_pool_silent = bool(port) and self._outcomes[node, pool] == {ProbeOutcome.SILENT}
             if others or is_pool_silent or any(lane.is_exhausted for lane in same):

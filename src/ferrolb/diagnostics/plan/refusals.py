@@ -5,7 +5,7 @@ from __future__ import annotations
 from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.admission import RULES, Review, convert_review, decide
+from ferrolb.decisions.admission import RULES, AdmissionRequest, convert_review, decide
 from ferrolb.diagnostics.plan.applying import RefusedError
 from ferrolb.diagnostics.plan.schemas import BUILT_IN, METADATA
 from ferrolb.model import array_at, object_at, quote_short, text_at
@@ -87,7 +87,7 @@ def check_webhooks(
         rule for path, rule in RULES.items() if rule.kind == target.kind and path in paths
     ):
         old = stored[target.kind].get(target)
-        review = Review(
+        review = AdmissionRequest(
             uid="",
             operation="DELETE" if step.content is None else "UPDATE" if old else "CREATE",
             namespace=target.namespace,

@@ -77,13 +77,13 @@ class EchoDriver:
 
     def set_timer(self) -> None:
         """Set the timer for the next ICMP echoes that the failover state machine wants sent."""
-        if (due := self._machine.nodes.next_echo()) < inf:
+        if (due := self._machine.liveness.echoes.next_deadline()) < inf:
             self._timer.set_no_later_than(due)
 
     def _on_timer(self) -> None:
         if self._unanswered:  # before their echoes count as lost
             self._read()
-        for echo in self._machine.nodes.take_echoes(now=now()):
+        for echo in self._machine.liveness.echoes.echoes_to_send(now=now()):
             self._echo(echo)
         if self._machine.has_news:
             self._act()

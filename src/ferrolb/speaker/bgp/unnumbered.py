@@ -25,7 +25,7 @@ SILENT_ROUNDS: Final = 3
 """Intervals before a silent link is reported. FRR advertises every 10 s unasked."""
 
 
-class Discovery:
+class RouterDiscovery:
     """Finds the router's address on each interface that an unnumbered BGPPeer names."""
 
     def __init__(

@@ -34,12 +34,12 @@ class RouterWitnesses:
         """Use the routers of these BGPPeers."""
         self.peers = peers
 
-    async def answer(self, *, since: float, limit_s: float, insists: bool) -> bool:
-        """Return whether a router is heard. Only with `insists` is it sent more than a ping."""
+    async def answer(self, *, since: float, limit_s: float, is_thorough: bool) -> bool:
+        """Return whether a router is heard. Unless `is_thorough`, it is only pinged."""
         asked = [Witness(ip, router.interface) for ip, router in self._contacts().items()]
-        if insists:
+        if is_thorough:
             asked += self._machine.ways_to_routers()
-        ports = self._ports() if insists else ()
+        ports = self._ports() if is_thorough else ()
         return await self._connectivity.is_connected(
             asked, ports=ports, since=since, limit_s=limit_s
         )

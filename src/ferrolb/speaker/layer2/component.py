@@ -13,7 +13,7 @@ from ferrolb.platform.runtime import in_pieces
 from ferrolb.speaker.duplicate_reports import DuplicateReports
 from ferrolb.speaker.layer2.conflicts import Conflicts
 from ferrolb.speaker.layer2.fitness import FitnessReporter
-from ferrolb.speaker.layer2.leftovers import Leftovers
+from ferrolb.speaker.layer2.leftovers import LeftoverAddresses
 from ferrolb.speaker.layer2.services import ServiceAnnouncer
 from ferrolb.speaker.layer2.twins import TwinInterfaces
 from ferrolb.speaker.layer2.unannounced import UnannouncedReporter
@@ -117,7 +117,7 @@ class Layer2:
         Start its `run` task before announcing any address.
         """
         self.fitness: Final = FitnessReporter(shared, interfaces, speakers)
-        self._leftovers = Leftovers(
+        self._leftovers = LeftoverAddresses(
             node=shared.node,
             services=shared.watches.services,
             sharers=shared.sharers,

@@ -48,7 +48,7 @@ server.
 """
 
 
-class Leftovers:
+class LeftoverAddresses:
     """Warns when a Service's address is configured on an interface of this node.
 
     The kernel then answers ARP or NDP for the address, whichever node announces it. A Warning event

@@ -23,7 +23,7 @@ from ferrolb.protocols.gossip import (
     SocketAddress,
 )
 from ferrolb.speaker.members.join_log import JoinLog
-from ferrolb.speaker.members.renumbering import Renumbering
+from ferrolb.speaker.members.renumbering import RenumberedNodes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -75,7 +75,7 @@ class Discovery:
         self.nodes: dict[SocketAddress, NodeName] = {}
         """The node of each listed Pod, by the Pod's gossip address."""
         self._failure = ""
-        self._renumbering = Renumbering()
+        self._renumbering = RenumberedNodes()
         self._is_renumbered = asyncio.Event()
         self._log = get_logger(component="Memberlist")
         self.join_log: Final = JoinLog(self._log)

@@ -35,7 +35,7 @@ _MAX_ADDRESSES: Final = 32
 
 
 @dataclass(slots=True)
-class _Silence:
+class _Takeover:
     since: float
     failover_s: float
     addresses: set[str] = field(default_factory=set)
@@ -48,7 +48,7 @@ class NeedlessMoves:
         self._shared = shared
         self._members = members
         self._machine = machine
-        self._silences: dict[NodeName, _Silence] = {}
+        self._silences: dict[NodeName, _Takeover] = {}
         self._new: asyncio.Queue[NodeName] = asyncio.Queue()
         self._moves: deque[tuple[float, NeedlessMoveFacts]] = deque(maxlen=_MAX_MOVES)
         self._has_kept: Callable[[NodeName, float], bool] = lambda _node, _silent_s: False
@@ -64,7 +64,9 @@ class NeedlessMoves:
     def on_taken(self, node: NodeName, ip: IPAddress, *, silent_since: float) -> None:
         """Await the return of a silent node whose address has just moved here."""
         if node not in self._silences:
-            self._silences[node] = _Silence(silent_since, self._machine.failover_s_of(node))
+            self._silences[node] = _Takeover(
+                silent_since, self._machine.liveness.failover_s_of(node)
+            )
             self._new.put_nowait(node)
         self._silences[node].addresses.add(str(ip))
 
@@ -89,7 +91,7 @@ class NeedlessMoves:
             await asyncio.sleep(_PAUSE_S)
         return False
 
-    def _report(self, name: NodeName, silence: _Silence) -> None:
+    def _report(self, name: NodeName, silence: _Takeover) -> None:
         shared = self._shared
         silent_s = shared.now() - silence.since
         move = NeedlessMoveFacts(

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName
 
 
-class Renumbering:
+class RenumberedNodes:
     """Tracks the new addresses of Nodes that no longer have the IP their speaker gossiped on."""
 
     def __init__(self) -> None:

@@ -4,7 +4,14 @@ from typing import TYPE_CHECKING, Any
 
 from tests.support.webhook_caller import NAMESPACE, review
 
-from ferrolb.decisions.admission import RULES, Review, answer, decide, objects_needed, read_review
+from ferrolb.decisions.admission import (
+    RULES,
+    AdmissionRequest,
+    answer,
+    decide,
+    objects_needed,
+    read_review,
+)
 
 if TYPE_CHECKING:
     from ferrolb.model import Json
@@ -28,7 +35,7 @@ def judged(
     kind = (new or old)["kind"]
     rule = RULES[f"/validate-metallb-io-{PLURALS[kind]}-{kind.lower()}"]
     request = read_review(review(new, old=old, operation=operation))
-    assert isinstance(request, Review)
+    assert isinstance(request, AdmissionRequest)
     needed = objects_needed(rule, request, namespace=NAMESPACE)
     lists: dict[str, list[Json]] = {
         one: [obj for obj in existing if obj["kind"] == one] for one in needed

@@ -7,7 +7,7 @@ from tests.support.announcing import B_WINS, A, B, ad, ends, make_view, match
 from tests.support.builders import make_service
 from tests.support.routing import bfd_object, parse_routing, peer_object
 
-from ferrolb.decisions.announce import HOLD_S, Former, HeldPeers, decide, remember
+from ferrolb.decisions.announce import HOLD_S, HeldPeers, ReplacedConfig, decide, remember
 from ferrolb.decisions.config import (
     AcceptedAdvertisements,
     AdvertisementObjects,
@@ -27,7 +27,7 @@ def config_of(ads):
 
 
 def former(*ads, until=100, lasted_s=60):
-    return Former(
+    return ReplacedConfig(
         index=EMPTY.index, advertisements=config_of(ads), lasted_s=lasted_s, replaced_at=until
     )
 

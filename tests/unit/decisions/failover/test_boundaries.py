@@ -13,7 +13,7 @@ from ferrolb.decisions.failover.own_interfaces import OwnInterfaces
 from ferrolb.decisions.failover.plan import Placed, Plan
 from ferrolb.decisions.failover.prober import Prober
 from ferrolb.decisions.failover.requests import ClientRequest, Requests
-from ferrolb.decisions.liveness import Speaker, Speakers
+from ferrolb.decisions.liveness import Speaker, Speakers, SpeakerState
 from ferrolb.protocols.arp_ndp import ArpBudget
 from ferrolb.protocols.records import NodeInterface
 
@@ -156,7 +156,8 @@ def test_a_kubelets_refusal_counts_if_it_was_open_five_seconds_before_the_crash(
 
 def test_a_speaker_that_has_left_may_answer_for_1500_ms():
     speakers = absent_at_100(has_exited=True)
-    assert [speakers.is_leaving("n2", now=now) for now in (101.49, 101.5)] == [True, False]
+    states = [speakers.state("n2", now=now) for now in (101.49, 101.5)]
+    assert states == [SpeakerState.LEAVING, SpeakerState.ENDED]
 
 
 @pytest.mark.parametrize(("changes", "planned_at"), [(1, 0.005), (100, 0.1)])

@@ -101,7 +101,7 @@ def test_a_third_nodes_failed_probes_end_the_restart_grace():
     assert (nodes.is_restarting(owner.name), nodes.absent_owners()) == (True, {owner.name: True})
     third.process.deliver(third.process.machine.nodes.on_not_serving, owner.name)
     world.run(0.3)
-    assert nodes.is_deserted(owner.name)
+    assert successor.process.machine.liveness.speakers.fails_probes(owner.name)
     assert world.answers(*world.addresses) == {successor.name}
 
 

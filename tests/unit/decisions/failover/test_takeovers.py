@@ -11,8 +11,8 @@ from ferrolb.decisions.failover.dependencies import ProbeTarget
 from ferrolb.decisions.failover.evaluation import Evaluation
 from ferrolb.decisions.failover.known_hosts import KnownHosts
 from ferrolb.decisions.failover.prober import Prober
-from ferrolb.decisions.failover.takeovers import Finding, Takeovers
-from ferrolb.decisions.liveness import EchoMonitor, EchoTarget, Liveness, Speaker, Speakers
+from ferrolb.decisions.failover.takeovers import CheckResult, Takeovers
+from ferrolb.decisions.liveness import EchoTarget, Liveness, Speaker
 from ferrolb.protocols.arp_ndp import ArpBudget
 from ferrolb.protocols.records import Facts, NodeInterface
 
@@ -29,7 +29,8 @@ class Successor:
 
     def __init__(self, nodes, **changed):
         facts = {f"n{number}": Facts(interfaces=(card(number),)) for number in range(1, nodes + 1)}
-        speakers, watch = Speakers("n1", grace_s=60), EchoMonitor(lambda _: 0.3, now=0)
+        liveness = Liveness("n1", facts, failover_s=0.3, grace_s=60, now=0)
+        speakers = liveness.speakers
         running = dict.fromkeys(facts, Speaker(PROTOCOL))
         for members in running, running | changed:
             speakers.on_members(members, owners=["n2"], now=0)
@@ -37,10 +38,9 @@ class Successor:
         self.prober = Prober(ArpBudget(), addresses_of=lambda _: [VIP], may_repeat=lambda _: True)
         self.takeovers = Takeovers(
             "n1",
+            liveness,
             cluster=cluster,
             hosts=KnownHosts(self.prober, neighbours=cluster.neighbours),
-            liveness=Liveness(speakers, watch, facts),
-            watch=watch,
             prober=self.prober,
         )
 
@@ -65,11 +65,11 @@ class Successor:
 )
 def test_it_does_without_a_witness_only_if_none_should_answer(nodes, changed, pinged, ends_at):
     n1 = Successor(nodes, **changed)
-    assert n1.check(0) is Finding.NO_WITNESS
+    assert n1.check(0) is CheckResult.NO_WITNESS
     assert (n1.asked(EchoTarget), n1.ev.recheck_at) == ([*map(EchoTarget, pinged)], ends_at)
-    assert n1.check(1) is (Finding.FREE_WITHOUT_WITNESS if ends_at else Finding.NO_WITNESS)
+    assert n1.check(1) is (CheckResult.FREE_WITHOUT_WITNESS if ends_at else CheckResult.NO_WITNESS)
     assert [n1.takeovers.on_echo_reply(WITNESS, now=1) for _ in range(2)] == [["n2"], []]
-    assert n1.check(1) is Finding.FREE
+    assert n1.check(1) is CheckResult.FREE
 
 
 def test_a_fault_on_one_segment_needs_a_witness_there_if_there_is_a_host():
@@ -93,20 +93,20 @@ def test_clients_on_its_interfaces_are_noticed_five_times_a_second_until_there_i
 
 @pytest.mark.parametrize(
     ("stranger_version", "witness_s", "finding"),
-    [(0, 0.09, Finding.CHECKING), (6, 0.09, Finding.FREE), (6, 0.1, Finding.CHECKING)],
+    [(0, 0.09, CheckResult.CHECKING), (6, 0.09, CheckResult.FREE), (6, 0.1, CheckResult.CHECKING)],
 )
 def test_the_end_of_a_veto_needs_a_new_witness(stranger_version, witness_s, finding):
     """The owner is then asked again, unless it is a stranger and the witness was quick."""
     n1, veto = Successor(3), ProbeTarget("eth0", OWNERS_MAC, 0, stranger_version)
     n1.check(0, veto)
     n1.takeovers.on_echo_reply(WITNESS, now=1)
-    assert n1.check(1, veto) is Finding.CHECKING
+    assert n1.check(1, veto) is CheckResult.CHECKING
     n1.prober.begin(*n1.asked(ProbeTarget), now=1)
     n1.prober.probes_to_send(now=1)
     n1.prober.on_answer("eth0", VIP, OWNERS_MAC, is_gratuitous=True, now=1)
-    assert n1.check(1, veto) is Finding.VETOED
+    assert n1.check(1, veto) is CheckResult.VETOED
     while (now := n1.prober.next_deadline()) < 3:
         n1.prober.probes_to_send(now=now)
-    assert n1.check(3, veto) is Finding.NO_WITNESS
+    assert n1.check(3, veto) is CheckResult.NO_WITNESS
     n1.takeovers.on_echo_reply(WITNESS, now=3 + witness_s)
     assert n1.check(3 + witness_s, veto) is finding

@@ -6,7 +6,7 @@ import pytest
 
 from ferrolb.decisions.election import Findings, ProbeResults, node_id
 from ferrolb.decisions.forwarding import Hint, Peer, Target, confined_nodes, pod_nodes_of
-from ferrolb.decisions.forwarding.context import Context
+from ferrolb.decisions.forwarding.context import CheckContext
 from ferrolb.decisions.forwarding.suspicions import suspicions
 from ferrolb.model import AddressRanges, Endpoints
 
@@ -29,7 +29,7 @@ def test_a_failure_that_0_8_reports_counts_only_with_a_remote_pod(pod_nodes, is_
         node_id("n1"), failed=AddressRanges.exactly([ip]), served=AddressRanges()
     )
     prober = Peer([], Findings(results=frozenset({results})))
-    ctx = Context(
+    ctx = CheckContext(
         "n1", targets={ip: Target(ip, "pool", "eth0", 80, pod_nodes)}, peers={"n2": prober}
     )
     assert (ip in suspicions(ctx, signs=(), inherited=())) is is_suspected

@@ -69,10 +69,10 @@ def test_a_silent_node_is_doubted_then_failing_then_dead_until_it_answers():
         (Reachability.FAILING, soon_after(0.85)),
         (Reachability.DEAD, soon_after(1)),
     ]
-    assert (watcher.monitor.silent, watcher.monitor.silent_since("n2")) == ({"n2"}, 100)
+    assert (watcher.monitor.dead, watcher.monitor.missed_since("n2")) == ({"n2"}, 100)
     assert [watcher.monitor.is_missed_for("n2", seconds) for seconds in (1.8, 2)] == [True, False]
     watcher.run(0.2, reply="echo")
-    assert not watcher.monitor.silent
+    assert not watcher.monitor.dead
     assert not watcher.monitor.is_missed_for("n2", 0)
     assert not watcher.monitor.is_missed_for("unwatched", 0)
 
@@ -145,7 +145,7 @@ def test_silence_on_a_segment_counts_only_if_no_filter_can_explain_it(replies, r
     watcher.run((replies - 0.5) * BEAT_S, reply=reply)
     watcher.run(1)
     assert watcher.monitor.segment_health(CARD) is health
-    assert not watcher.monitor.silent
+    assert not watcher.monitor.dead
     assert not watcher.monitor.take_reports(now=watcher.now)
 
 

@@ -7,7 +7,6 @@ import pytest
 
 from ferrolb.decisions.election import PROTOCOL
 from ferrolb.decisions.liveness import (
-    EchoMonitor,
     EchoTarget,
     Liveness,
     NodeStatus,
@@ -28,12 +27,9 @@ class Observer:
     """What n1 knows of n2, whose speaker runs at first."""
 
     def __init__(self):
-        self.speakers, self.watch = (
-            Speakers("n1", grace_s=GRACE_S),
-            EchoMonitor(lambda _: 0.3, now=0),
-        )
         self.facts = {"n1": Facts(), "n2": Facts()}
-        self.liveness = Liveness(self.speakers, self.watch, self.facts)
+        self.liveness = Liveness("n1", self.facts, failover_s=0.3, grace_s=GRACE_S, now=0)
+        self.speakers, self.watch = self.liveness.speakers, self.liveness.echoes
         self.see(RUNNING, now=0)
 
     def see(self, speaker, *, now=100, owners=("n2",)):
@@ -62,7 +58,11 @@ def test_the_grace_depends_on_how_a_speaker_went(speaker, exit_at, presence, kep
     assert n1.see(speaker).verdict() == NodeStatus(
         node="n2", speaker=presence, is_member=bool(speaker), grace_end=end, reason=reason
     )
-    awaited = n1.liveness.unheard if presence is SpeakerState.UNHEARD else n1.liveness.restarting
+    awaited = (
+        n1.liveness.speakers.unheard
+        if presence is SpeakerState.UNHEARD
+        else n1.liveness.speakers.restarting
+    )
     assert (awaited(now=end - 0.01), awaited(now=end)) == ({"n2"}, set())
     assert n1.verdict(end).reason == f"{reason}, and its restart grace is over"
     assert n1.see(RUNNING, now=end).verdict(end) == NodeStatus(node="n2")
@@ -120,7 +120,7 @@ def test_another_speakers_word_ends_the_grace_of_an_absent_one_once(fails_probes
     n1.see(STARTING)
     assert [n1.speakers.on_stopped(report, now=100) for _ in range(2)] == [True, False]
     assert n1.verdict().reason == f"{ENDED}, and {cause}"
-    assert n1.liveness.fails_probes("n2") is fails_probes
+    assert n1.liveness.speakers.fails_probes("n2") is fails_probes
 
 
 @pytest.mark.parametrize("said_goodbye", [False, True])
@@ -128,7 +128,7 @@ def test_after_a_goodbye_only_the_speakers_own_word_about_its_kubelet_counts(sai
     n1 = Observer()
     assert not n1.speakers.on_kubelet("n2", is_open=True, now=99)
     if said_goodbye:
-        n1.speakers.on_goodbye("n2")
+        n1.speakers.on_ended("n2", said_goodbye=True, now=99)
         n1.facts["n2"] = Facts(is_shutting_down=True)
     assert n1.see(STARTING).speakers.on_kubelet("n2", is_open=False, now=100) != said_goodbye
     assert n1.verdict().reason == f"{ENDED}, and its kubelet has stopped"
@@ -153,8 +153,8 @@ def test_a_silent_interface_counts_only_without_a_speaker_that_could_report_it()
     n1.watch.on_reply(card, is_echo=False, now=99)
     while (now := n1.watch.next_deadline()) < 100:
         n1.watch.echoes_to_send(now=now)
-    assert n1.liveness.with_health(n1.verdict(), [card], now=100).is_working
-    verdict = n1.liveness.with_health(n1.see(STARTING).verdict(), [card], now=100)
+    assert n1.liveness.status("n2", [card], now=100).is_working
+    verdict = n1.see(STARTING).liveness.status("n2", [card], now=100)
     assert (verdict.kernel, verdict.health) == (Reachability.REACHABLE, Reachability.DEAD)
     assert verdict.reason == f"{ENDED}, and its node does not answer on the address's segment"
 
@@ -171,7 +171,7 @@ def test_a_node_suspects_itself_if_it_has_lost_two_others_without_a_cause():
 
 @pytest.mark.parametrize(("protocol", "named"), [(PROTOCOL, {"n2"}), (0, set())])
 def test_a_lost_api_server_counts_if_all_speakers_know_the_rule(protocol, named):
-    assert Observer().see(Speaker(protocol, has_api=False)).liveness.without_api == named
+    assert Observer().see(Speaker(protocol, has_api=False)).liveness.speakers.without_api == named
 
 
 def test_all_speakers_agree_on_their_turns_for_watching_a_node():

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from itertools import chain, islice
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.dead_nodes import SilenceReport
+from ferrolb.decisions.election import RECORDS
 from ferrolb.decisions.failover.actions import (
     NodeSilent,
 )
 from ferrolb.decisions.failover.cluster import NEIGHBOURS
 from ferrolb.decisions.failover.dependencies import GossipPort, Owner, Takeover
-from ferrolb.decisions.liveness import EchoMonitor, EchoTarget, Reachability
+from ferrolb.decisions.liveness import EchoTarget, Reachability, Subscription
 from ferrolb.protocols.records import (
     Reached,
     Silent,
@@ -18,53 +20,65 @@ from ferrolb.protocols.records import (
 )
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Collection
+
     from ferrolb.decisions.failover.context import Context
-    from ferrolb.decisions.liveness import Echo, Speakers
     from ferrolb.model import IPAddress, NodeName
 
 
-class OtherNodes:
+class NodeMonitor:
     """Takes the results of pings and port checks, and queues the Services that they affect."""
 
-    def __init__(self, ctx: Context, speakers: Speakers, watch: EchoMonitor) -> None:
+    def __init__(self, ctx: Context) -> None:
         self._ctx = ctx
         self._node = ctx.node
         self._pending = ctx.pending
         self._replica = ctx.replica
         self._dependencies = ctx.dependencies
-        self._speakers = speakers
-        self._watch = watch
+        self._speakers = ctx.liveness.speakers
+        self._echoes = ctx.liveness.echoes
+        self._echoes.choose_beat = self._choose_beat
         self._also_watched: frozenset[NodeName] = frozenset()
         self._carriers: frozenset[NodeName] = frozenset()
+        self._subscriptions: list[Subscription] = []
+        self.pinged: list[EchoTarget] = []
+        """What this speaker pings regardless of any Service."""
         self.watched: list[NodeName] = []
         """The nodes of which this speaker is one of the two regular watchers."""
 
-    def choose_watched(self) -> None:
-        """Update `watched`, because the owners or the speakers have changed."""
+    def choose_watched(self, *, now: float) -> None:
+        """Update `watched` and `pinged`, because the owners or the speakers have changed."""
         others = (self._ctx.owners | self._also_watched | self._carriers) - {self._node}
         self.watched = sorted(filter(self._ctx.cluster.watches, others))
+        by_node = (targets for each in self._subscriptions for targets in each.targets.values())
+        self.pinged = [*map(EchoTarget, self.watched), *chain.from_iterable(by_node)]
+        self._echoes.follow_failover_times(now=now)
+
+    def _choose_beat(self, target: EchoTarget, usual_s: float) -> float:
+        """Return the shortest pause between pings that a subscriber or the failover needs."""
+        asked = [each.beat_s for each in self._subscriptions if target.node in each.targets]
+        if not asked or target.node in self.watched or self._dependencies.count(target) > 1:
+            asked.append(usual_s)
+        return min(asked)
+
+    def subscribe(self, *, beat_s: float) -> Subscription:
+        """Return a new subscription to the failure detector."""
+        self._subscriptions.append(Subscription(self._echoes, beat_s=beat_s))
+        return self._subscriptions[-1]
+
+    def on_subscription_changed(self) -> None:
+        """Begin and end the pings that the subscriptions ask for."""
+        self._pending.must_review = True
 
     def watch_also(self, nodes: frozenset[NodeName]) -> None:
         """Have two speakers ping each of these nodes, as if it owned an address."""
-        if nodes != self._also_watched:
-            self._also_watched = nodes
-            self._pending.must_review = True
+        self._pending.must_review |= nodes != self._also_watched
+        self._also_watched = nodes
 
-    def watch_carriers(self, nodes: frozenset[NodeName]) -> bool:
-        """Do the same for the nodes that packets are passed to; return whether they are new."""
-        if nodes == self._carriers:
-            return False
+    def monitor_forwarding_targets(self, nodes: frozenset[NodeName]) -> None:
+        """Do the same for the nodes that packets are forwarded to."""
+        self._pending.must_review |= nodes != self._carriers
         self._carriers = nodes
-        self._pending.must_review = True
-        return True
-
-    def doubted(self) -> dict[NodeName, float]:
-        """Return the nodes that miss some speaker's pings, and since when."""
-        return self._watch.doubted()
-
-    def has_ended(self, node: NodeName) -> bool:
-        """Return whether a node's speaker has exited, and the next one has not yet started."""
-        return self._speakers.has_ended(node)
 
     def silence_report(self) -> SilenceReport:
         """Return which nodes of `watch_also` this speaker watches and misses.
@@ -72,11 +86,11 @@ class OtherNodes:
         If this node is cut off, others name it after its own failover time. So by then it must
         name them, even if their time is longer.
         """
-        watch = self._watch
+        echoes = self._echoes
         watched = self._also_watched.intersection(self.watched)
-        silent = watched & watch.silent
-        own_s = watch.failover_s_of(self._node)
-        named = silent.union(name for name in watched if watch.is_missed_for(name, own_s))
+        silent = watched & echoes.dead
+        own_s = echoes.failover_s_of(self._node)
+        named = silent.union(name for name in watched if echoes.is_missed_for(name, own_s))
         return SilenceReport(named, frozenset(filter(self._is_confirmed, silent)))
 
     def _is_confirmed(self, node: NodeName) -> bool:
@@ -85,7 +99,7 @@ class OtherNodes:
         That nobody contradicts is not enough: the other watcher's answer may be lost too.
         """
         others = self._also_watched - {self._node, node}
-        return self._watch.is_missed_by_others(node) or all(map(self._speakers.has_ended, others))
+        return self._echoes.is_missed_by_others(node) or all(map(self._speakers.has_ended, others))
 
     def absent_owners(self) -> dict[NodeName, bool]:
         """Return the nodes that own addresses although their speaker is absent.
@@ -98,7 +112,7 @@ class OtherNodes:
         return {
             name: speakers.has_ended(name)
             for name in self._ctx.owners - speakers.running
-            if (name == self._node or EchoTarget(name) in self._watch)
+            if (name == self._node or EchoTarget(name) in self._echoes)
             and self._ctx.now < speakers.grace_end(name, now=self._ctx.now)
         }
 
@@ -109,28 +123,21 @@ class OtherNodes:
         """
         return self._speakers.before(NEIGHBOURS) if self._ctx.owners else []
 
-    def nodes_without_echo(self) -> list[NodeName]:
-        """Return the monitored nodes that live, but keep missing ICMP echoes."""
-        return self._watch.without_echo()
-
-    def is_deserted(self, node: NodeName) -> bool:
-        """Return whether the forwarding check has ended the grace of a node's absent speaker."""
-        return self._speakers.fails_probes(node)
-
     def is_restarting(self, node: NodeName) -> bool:
         """Return whether a node keeps addresses although its speaker has exited."""
         return node in self._ctx.owners and node in self._speakers.restarting(now=self._ctx.now)
 
-    def is_shutting_down(self, node: NodeName) -> bool:
-        """Return whether a node's speaker has reported that its kubelet has stopped."""
-        facts = self._replica.facts.get(node)
-        return facts is not None and facts.is_shutting_down
+    def is_unattended(self, node: NodeName) -> bool:
+        """Return whether a node has addresses although its speaker is absent."""
+        return node in self._ctx.owners and node not in self._speakers.running
+
+    def follow_probes(self, fails: Callable[[NodeName, Collection[IPAddress]], bool]) -> None:
+        """Set what says whether a node provably drops the traffic of one of some addresses."""
+        self._ctx.drops_traffic = fails
 
     def on_ended(self, node: NodeName, *, said_goodbye: bool = False, now: float) -> None:
         """Record that a node's speaker has exited: it left the gossip, or its sockets closed."""
-        if said_goodbye:
-            self._speakers.on_goodbye(node)
-        self._speakers.on_ended(node, now=now)
+        self._speakers.on_ended(node, said_goodbye=said_goodbye, now=now)
         self._pending.decide_again(self._dependencies.users(Owner(node)))
 
     def on_going_down(self, node: NodeName, reason: str = "its node shuts down") -> None:
@@ -160,7 +167,7 @@ class OtherNodes:
     ) -> None:
         """Record that a node is alive: it has answered an ICMP echo, or its speaker a ping."""
         target = EchoTarget(node, address)
-        self._watch.on_reply(target, is_echo=is_echo, now=now)
+        self._echoes.on_reply(target, is_echo=is_echo, now=now)
         if address is not None and self._ctx.own_interfaces.on_echo_reply(address):
             self._pending.must_review = True
         for owner in self._ctx.takeovers.on_echo_reply(target, now=now):
@@ -178,44 +185,38 @@ class OtherNodes:
         if is_open and waiting and node not in self._ctx.open_ports:
             self._pending.decide_again(waiting)
             self._ctx.open_ports.add(node)
+        for subscription in self._subscriptions:
+            if not is_open and address is None and node in subscription.unheard:
+                subscription.exited.add(node)
         should_listen = address is None and node in self._speakers.present
         if is_open or not should_listen:
             self.on_echo_reply(node, address, is_echo=False, now=now)
 
-    def next_echo(self) -> float:
-        """Return when `take_echoes` is next due, to send the ICMP echoes that monitor nodes."""
-        return self._watch.next_deadline()
-
-    def take_echoes(self, *, now: float) -> list[Echo]:
-        """Return the ICMP echo requests to send now, which check that other nodes are alive.
-
-        If `has_news` is true afterwards, call `take_actions`.
-        """
-        return self._watch.echoes_to_send(now=now)
-
     def share_results(self, now: float) -> set[NodeName]:
         """Tell other speakers the results of pings; return the nodes whose health has changed."""
-        watch = self._watch
+        echoes = self._echoes
         channel = self._replica.channel
-        for speaker, name in watch.contradictions:
+        for speaker, name in echoes.contradictions:
             channel.send(speaker, (Reached(name),), now=now)
-        watch.contradictions = []
-        changed = {target.node for target in watch.changed}
+        echoes.contradictions = []
+        changed = {target.node for target in echoes.changed}
         for name in sorted(changed):
-            if name in watch.silent:
-                self._pending.add(NodeSilent(name, watch.silent_since(name)))
-            is_doubted = watch.health(EchoTarget(name)) is not Reachability.REACHABLE
+            if name in echoes.dead:
+                self._pending.add(NodeSilent(name, echoes.missed_since(name)))
+            is_doubted = echoes.health(EchoTarget(name)) is not Reachability.REACHABLE
             self._speakers.on_doubted(name, is_doubted=is_doubted, now=now)
             if is_doubted:
                 channel.retract(Reached(name))
             else:
                 channel.retract(Silent(name))
                 channel.hasten(name, now=now)
-        for name in watch.take_reports(now=now):
-            report = Silent(name, max(now - watch.silent_since(name), 0.0))
+        for name in echoes.take_reports(now=now):
+            report = Silent(name, max(now - echoes.missed_since(name), 0.0))
             if name in self.watched:
                 self._replica.tell_all((report,), now=now)
-            elif name in self._ctx.owners:
-                for watcher in self._ctx.cluster.watchers(name):
-                    channel.send(watcher, (report,), now=now)
+            elif name in self._ctx.owners or EchoTarget(name) in self.pinged:
+                others = (each for each in self._speakers.ring(name) if each != self._node)
+                for watcher in islice(others, NEIGHBOURS):
+                    if self._speakers.members[watcher].protocol >= RECORDS:
+                        channel.send(watcher, (report,), now=now)
         return changed

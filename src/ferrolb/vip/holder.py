@@ -129,8 +129,6 @@ class Holder:
             node,
             failover_s=failover_s,
             grace_s=lifetime_s + EXPIRY_S,
-            shortens_hangs=False,
-            may_split=False,  # nodes differ in their addresses while a family is being added
             is_in_kernel=True,
             budget=budget,
             chance=chance,

@@ -57,9 +57,11 @@ class NodeMonitor:
     def _choose_beat(self, target: EchoTarget, usual_s: float) -> float:
         """Return the shortest pause between pings that a subscriber or the failover needs."""
         asked = [each.beat_s for each in self._subscriptions if target.node in each.targets]
-        if not asked or target.node in self.watched or self._dependencies.count(target) > 1:
-            asked.append(usual_s)
-        return min(asked)
+        return min(asked if asked and self._is_only_subscribed(target) else [*asked, usual_s])
+
+    def _is_only_subscribed(self, target: EchoTarget) -> bool:
+        is_subscribed = target in self.pinged and target.node not in self.watched
+        return is_subscribed and self._dependencies.count(target) == 1
 
     def subscribe(self, *, beat_s: float) -> Subscription:
         """Return a new subscription to the failure detector."""
@@ -99,7 +101,8 @@ class NodeMonitor:
         That nobody contradicts is not enough: the other watcher's answer may be lost too.
         """
         others = self._also_watched - {self._node, node}
-        return self._echoes.is_missed_by_others(node) or all(map(self._speakers.has_ended, others))
+        is_reported = self._echoes.is_reported(EchoTarget(node))
+        return is_reported or all(map(self._speakers.has_ended, others))
 
     def absent_owners(self) -> dict[NodeName, bool]:
         """Return the nodes that own addresses although their speaker is absent.
@@ -113,6 +116,7 @@ class NodeMonitor:
             name: speakers.has_ended(name)
             for name in self._ctx.owners - speakers.running
             if (name == self._node or EchoTarget(name) in self._echoes)
+            and not self._is_only_subscribed(EchoTarget(name))
             and self._ctx.now < speakers.grace_end(name, now=self._ctx.now)
         }
 

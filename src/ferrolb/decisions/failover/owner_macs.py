@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 
 def stand_in_for(
-    ctx: Context, ev: Evaluation, record: Record, election: Judgement, verdict: NodeStatus
+    ctx: Context, ev: Evaluation, record: Record, election: Judgement, status: NodeStatus
 ) -> StandIn | None:
     """Return how to answer with the owner's MAC address while its speaker does not.
 
@@ -53,7 +53,7 @@ def stand_in_for(
         tuple(ip for ip in addresses if ip not in record.withheld),
         interfaces_of(election.advertisements, owner),
         macs,
-        is_reporting=verdict.is_absent and places[0] == 0,
+        is_reporting=status.is_absent and places[0] == 0,
     )
 
 
@@ -78,7 +78,7 @@ def locate(ctx: Context, ev: Evaluation, owner: NodeName, interfaces: list[NodeI
 
 
 def seek_new_owner(
-    ctx: Context, ev: Evaluation, verdict: NodeStatus, interfaces: list[NodeInterface]
+    ctx: Context, ev: Evaluation, status: NodeStatus, interfaces: list[NodeInterface]
 ) -> bool:
     """Probe whether another missing speaker has the address by now; return whether to wait.
 
@@ -86,10 +86,10 @@ def seek_new_owner(
     gets a veto.
     """
     missing = ctx.claimant_search.lost_at.keys()
-    if verdict.is_member or verdict.node not in missing or len(missing) == 1:
+    if status.is_member or status.node not in missing or len(missing) == 1:
         return False
     announcement = ev.announcement
-    asked = {verdict.node, announcement.contradiction and announcement.contradiction.node}
+    asked = {status.node, announcement.contradiction and announcement.contradiction.node}
     targets = [ProbeTarget(each.name, announcement.ip, is_asked_once=True) for each in interfaces]
     ev.dependencies += targets
     for target in targets:
@@ -105,15 +105,15 @@ def seek_new_owner(
 def veto_probes(
     ctx: Context,
     ev: Evaluation,
-    verdict: NodeStatus,
+    status: NodeStatus,
     segments: list[tuple[NodeInterface, NodeInterface]],
 ) -> list[ProbeTarget]:
     """Return the probes whose reply would forbid a takeover."""
     vetoes = []
-    if verdict.has_veto and verdict.speaker is not SpeakerState.LEAVING:
+    if status.has_veto and status.speaker is not SpeakerState.LEAVING:
         if segments:
             vetoes = [ProbeTarget(own.name, other.mac) for own, other in segments]
-        elif claim := ctx.claims.get(verdict.node):
+        elif claim := ctx.claims.get(status.node):
             vetoes = [probe_of(ctx, ev, claim)]
     if claim := ev.announcement.contradiction:  # a successor that the gossip does not reach
         vetoes.append(probe_of(ctx, ev, claim))

@@ -204,14 +204,14 @@ class EchoMonitor:
             return
         self._watched[target] = _Watched()
         self._due.set(target, now)
-        if self._is_reported(target):
+        if self.is_reported(target):
             self._believe(target, now)
 
     def end(self, target: EchoTarget) -> None:
         """Stop monitoring a node and forget its health, once no speaker relies on that."""
         watched = self._watched[target]
         watched.is_needed = False
-        if self._is_reported(target) and watched.health is Reachability.REACHABLE:
+        if self.is_reported(target) and watched.health is Reachability.REACHABLE:
             return
         self._set_health(target, Reachability.REACHABLE)
         del self._watched[target]
@@ -248,7 +248,7 @@ class EchoMonitor:
         """
         if target in self._watched:
             return self._watched[target].health
-        return Reachability.SUSPECT if self._is_reported(target) else Reachability.REACHABLE
+        return Reachability.SUSPECT if self.is_reported(target) else Reachability.REACHABLE
 
     def contact(self, target: EchoTarget) -> Contact:
         """Return what is known about the way to a node."""
@@ -285,9 +285,9 @@ class EchoMonitor:
             for target, watched in self._watched.items()
         )
 
-    def is_missed_by_others(self, node: NodeName) -> bool:
-        """Return whether another speaker has just reported a node as silent."""
-        return node in self._reports
+    def is_reported(self, target: EchoTarget) -> bool:
+        """Return whether another speaker has just reported the target as silent."""
+        return target.address is None and target.node in self._reports
 
     def without_echo(self) -> list[NodeName]:
         """Return the nodes that keep missing this speaker's ICMP echoes although they live."""
@@ -409,7 +409,7 @@ class EchoMonitor:
                 old = [name for name, until in watched.reached_by.items() if due >= until]
                 self._drop_reached(target, old, now)
             watched.end_round()
-            is_calm = watched.echoes_in_row >= STEADY and not self._is_reported(target)
+            is_calm = watched.echoes_in_row >= STEADY and not self.is_reported(target)
             watched.beat_s = self.choose_beat(target, beat_s) if is_calm else BEAT_S
             tests_gossip_port = watched.filtered > 0 or watched.echoes_in_row == 0
             self._set_health(target, self._judge(target.node, watched))
@@ -419,10 +419,6 @@ class EchoMonitor:
             watched.misses += 1
             echoes.append(Echo(target.node, target.address, tests_gossip_port))
         return echoes
-
-    def _is_reported(self, target: EchoTarget) -> bool:
-        """Return whether another speaker has reported the target as silent."""
-        return target.address is None and target.node in self._reports
 
     def _contradict_reports(self, node: NodeName, watched: _Watched) -> None:
         """Tell the speakers that miss a node that it answers here: once, and after each doubt."""

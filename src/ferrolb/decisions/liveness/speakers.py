@@ -224,14 +224,12 @@ class Speakers:
 
         Probes also fail while a node is cut off. Then the echoes decide, by its failover time.
         """
-        if report.fails_probes and self._was_unreachable(report.node, since=now - RECONNECT_S):
+        absence = self._absences.get(report.node)
+        has_just_returned = absence is not None and absence.reached_at > now - RECONNECT_S
+        if report.fails_probes and (report.node in self._doubted or has_just_returned):
             return False
         reason = _FAILS_PROBES if report.fails_probes else _NO_KUBELET
         return self.end_grace(report.node, reason)
-
-    def _was_unreachable(self, name: NodeName, *, since: float) -> bool:
-        absence = self._absences.get(name)
-        return name in self._doubted or (absence is not None and absence.reached_at > since)
 
     def fails_probes(self, name: NodeName) -> bool:
         """Return whether the forwarding check has ended an absent speaker's grace."""

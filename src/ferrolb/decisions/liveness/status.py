@@ -60,9 +60,7 @@ class NodeStatus:
     @property
     def is_working(self) -> bool:
         """Whether nothing speaks against the node or its speaker."""
-        return (
-            not self.is_absent and self.health is Reachability.REACHABLE and self.grace_end == inf
-        )
+        return not (self.is_absent or self.health or self.grace_end < inf)
 
     def needs_successor(self, now: float) -> bool:
         """Return whether the node's kernel is in doubt, or the grace of its speaker is over."""
@@ -120,11 +118,8 @@ class Liveness:
 
     def candidates(self, *, without: NodeName, now: float) -> Set[NodeName]:
         """Return the nodes that may replace a failing one: their speaker may run, and they live."""
-        return (
-            self.speakers.present.union(self.speakers.unheard(now=now))
-            - self.echoes.dead
-            - {without}
-        )
+        may_run = self.speakers.present | self.speakers.unheard(now=now)
+        return may_run - self.echoes.dead - {without}
 
     def has_lost_all(self, owner: NodeName) -> bool:
         """Return whether this speaker has lost contact with `owner` and all of the other nodes.
@@ -148,37 +143,31 @@ class Liveness:
         """
         speakers = self.speakers
         kernel = self.echoes.health(EchoTarget(node))
+        unreachable = f"no speaker reaches {node} by ICMP echo or at the gossip's port"
         if node in speakers.running:
-            if kernel is Reachability.REACHABLE:
-                return NodeStatus(node=node)
-            return NodeStatus(
-                node=node, kernel=kernel, health=kernel, reason=_unreachable_reason(node)
-            )
+            reason = unreachable if kernel else ""
+            return NodeStatus(node=node, kernel=kernel, health=kernel, reason=reason)
         grace_end = speakers.grace_end(node, now=now)
         cause = speakers.why_no_grace(node)
         if self.is_shutting_down(node):
             grace_end = NO_GRACE
             cause = "its kubelet has stopped"
         health = max((kernel, *map(self.echoes.segment_health, segments)))
-        presence = speakers.state(node, now=now)
-        absence = "is not heard" if presence is SpeakerState.UNHEARD else "has ended"
+        state = speakers.state(node, now=now)
+        absence = "is not heard" if state is SpeakerState.UNHEARD else "has ended"
         reason = f"the speaker of {node} {absence}"
         if kernel is not Reachability.REACHABLE:
-            reason = _unreachable_reason(node)
+            reason = unreachable
         elif health is not Reachability.REACHABLE:
             reason += ", and its node does not answer on the address's segment"
         elif now >= grace_end:
             reason += f", and {cause or 'its restart grace is over'}"
         return NodeStatus(
             node=node,
-            speaker=presence,
+            speaker=state,
             is_member=node in speakers.members,
             kernel=kernel,
             health=health,
             grace_end=grace_end,
             reason=reason,
         )
-
-
-def _unreachable_reason(node: NodeName) -> str:
-    return f"no speaker reaches {node} by ICMP echo or at the gossip's port"

@@ -165,7 +165,7 @@ def test_a_report_casts_doubt_on_an_unwatched_node_for_two_seconds():
         Reachability.SUSPECT,
         Reachability.REACHABLE,
     )
-    assert monitor.is_missed_by_others("n2")
+    assert monitor.is_reported(EchoTarget("n2"))
     assert monitor.changed.pop() == NODE
     watcher.report()
     watcher.run(3)

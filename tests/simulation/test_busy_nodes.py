@@ -81,9 +81,9 @@ def test_pings_follow_the_failover_time_of_the_watched_node(failover_s, per_s, m
     world, _, _ = started(nodes=2, other_failover_s=failover_s, addresses=12)
     pinged, send = [], world.echo
 
-    def count(process, echo):
+    def count(node, echo):
         pinged.append(echo.node)
-        send(process, echo)
+        return send(node, echo)
 
     monkeypatch.setattr(world, "echo", count)
     world.run(10)

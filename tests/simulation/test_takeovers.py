@@ -45,9 +45,9 @@ def dying_owner():
 
 def test_a_busy_successor_keeps_its_turn():
     world, lost, busy, _ = dying_owner()
-    busy.process.makes_passes = False
+    busy.process.hold_passes()
     world.run(2 * TURN_S)
-    busy.process.makes_passes = True
+    busy.process.hold_passes(are_held=False)
     world.run(10)
     assert sorted(ip for _, ip, *_ in world.moves) == sorted(lost)
     assert busy.name in {new for *_, new in world.moves}
@@ -56,7 +56,7 @@ def test_a_busy_successor_keeps_its_turn():
 @pytest.mark.parametrize("after_s", [0, 1])
 def test_a_paused_successor_loses_its_turn_as_with_one_address(after_s):
     world, lost, paused, other = dying_owner()
-    paused.process.makes_passes = False
+    paused.process.hold_passes()
     world.run(after_s)
     world.strike(paused, "paused")
     world.run(TURN_S + 0.5)
@@ -65,7 +65,7 @@ def test_a_paused_successor_loses_its_turn_as_with_one_address(after_s):
 
 def test_a_successor_that_answers_and_never_acts_loses_its_turn_later():
     world, lost, stuck, other = dying_owner()
-    stuck.process.makes_passes = False
+    stuck.process.hold_passes()
     world.run(len(lost) / SERVICES_PER_S + TURN_S + 0.5)
     assert {world.cache[ip] for ip in lost} == {other.name}
 

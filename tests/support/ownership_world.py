@@ -1,7 +1,8 @@
 """Speakers that run `Ownership` on one virtual clock, in a made-up network, with faults.
 
-The machine, its datagrams, the election, the announcer and its frames are real. Made up are
-kernels, the switch, the API, and the gossip's verdicts, which come as late as memberlist's.
+The machine with its loops, its datagrams, the election, the announcer and its frames are real.
+Made up are kernels, the switch, the API, and the gossip's verdicts, which come as late as
+memberlist's.
 """
 
 from collections import defaultdict
@@ -37,7 +38,6 @@ __all__ = [
     "GATEWAY_MAC",
     "WAY_S",
     "Network",
-    "Process",
     "Setup",
     "World",
     "add_service",
@@ -63,16 +63,11 @@ LAUNCH_S = 1.0
 class Api:
     view: object
     endpoints: object
+    services: dict
     parts: dict
     groups: dict
     """For each address, those that must be on its node, including itself."""
     sharers: Sharers
-
-    def inputs_of(self, part):
-        """Return the Service, endpoints and view by which a speaker decides a part."""
-        if part is None:
-            return part, self.endpoints, self.view
-        return *self.sharers.joint(part, self.view)[:2], self.view
 
 
 class World(Fabric):
@@ -122,12 +117,12 @@ class World(Fabric):
             process.members, replica.is_complete = members, True
             process.abilities = dict.fromkeys(members, process.own_abilities)
             replica.facts.update(facts)
-            process.on_carrier(now=0.0)
-            process.on_members(now=0.0)
+            process.presume_ready()
+            process.call(process.on_carrier)
+            process.machine.on_members(members, now=0.0)
             replica.channel = Channel(node.name, first_sequence=0)
-            process.is_starting = False
             self.after(0.0, self.update_view, process)
-            process.spawn(process.start)
+            process.call(process.start)
         self.run(0.5 + self.random.random())
         self.moves.clear()
         return self
@@ -189,7 +184,9 @@ class World(Fabric):
         sharers = Sharers(self.endpoints_by_service(endpoints))
         for service in self.services:
             sharers.on_service(service.key, service)
-        self.api = Api(view, endpoints, parts, groups, sharers)
+        self.api = Api(
+            view, endpoints, {each.key: each for each in self.services}, parts, groups, sharers
+        )
         for process in self.processes:
             self.after(self.random.uniform(0.001, 0.05), self.update_view, process)
 
@@ -205,7 +202,7 @@ class World(Fabric):
 
     def update_view(self, process):
         if process.node.has_api and not process.node.stale:
-            process.deliver(process.on_api, self.api)
+            process.call(process.on_api, self.api)
 
     # Speakers and the gossip
 
@@ -213,9 +210,9 @@ class World(Fabric):
         if node.process is None and not (node.down or node.stopped):
             node.paused.clear()
             process = node.process = Process(self, node, proxy_s=proxy_s)
-            process.deliver(process.on_carrier)
+            process.call(process.on_carrier)
             self.gossip()
-            process.spawn(process.start)
+            process.call(process.start)
             self.after(0.02, self.update_view, process)
 
     def restart_speaker(self, node, seconds):
@@ -224,7 +221,7 @@ class World(Fabric):
         node.stopped.add(fault)
         self.after(seconds, self._heal, node, "stopped", fault)
         if node.process:
-            node.process.spawn(node.process.leave)
+            node.process.call(node.process.leave)
 
     def end_program(self, process):
         """Let a process exit by itself; the kubelet starts the next one if that is due."""
@@ -245,12 +242,12 @@ class World(Fabric):
                 and self.connects(node, other.node)
                 and (says_goodbye or self._has_lifeline(other.node, node))
             ):
-                other.deliver(other.machine.nodes.on_ended, node.name, said_goodbye=says_goodbye)
+                other.call(other.on_ended, node.name, says_goodbye)
                 other.unheard_since[node.name] = (self.now, 0.0)
                 other.members[node.name] = other.members[node.name]._replace(is_suspected=True)
                 if says_goodbye:
                     del other.members[node.name]
-                other.deliver(other.on_members)
+                other.call(other.on_members)
 
     def _has_lifeline(self, node, to):
         return node.protocol and to.protocol and self.firewall.connects(node.name, to.name, "tcp")
@@ -285,7 +282,7 @@ class World(Fabric):
         if process.node.has_api:
             process.api_heard_at = self.now
         elif process.node.refused_api or self.now > process.api_heard_at + WATCH_TIMEOUT_S:
-            process.ask_api()
+            process.call(process.on_watch_error)
 
     def gossip(self):
         for process in self.processes:
@@ -295,7 +292,7 @@ class World(Fabric):
                 for node in self.nodes.values():
                     self._judge_member(process, node)
                 if [*known] != before:
-                    process.deliver(process.on_members)
+                    process.call(process.on_members)
 
     def _judge_member(self, process, node):
         """Suspect after 1 to 2.5 s, declare dead 4 s later, and rejoin within 5 s."""
@@ -312,7 +309,7 @@ class World(Fabric):
                 )
                 process.abilities[name] = other.own_abilities
                 process.failures[name] = _failures_of(node)
-                process.findings[name] = other.forwarding.findings
+                process.findings[name] = other.own_findings
         elif name in members:
             new = (self.now, self.random.uniform(1.0, 2.5))
             since, wait_s = process.unheard_since.setdefault(name, new)
@@ -349,7 +346,7 @@ class World(Fabric):
         elif effect == "paused" and process and not node.paused:
             process.resume()
         elif effect in {"no_carrier", "no_ndp"} and process:
-            process.deliver(process.on_carrier)
+            process.call(process.on_carrier)
             self.after(WAY_S, self.gossip)
 
 

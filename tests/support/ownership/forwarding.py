@@ -1,5 +1,7 @@
 """The forwarding check of a simulated speaker, as `speaker.forwarding` runs it."""
 
+import asyncio
+
 from tests.support.ownership.nodes import WAY_S, Network
 
 from ferrolb.decisions.election import Rules
@@ -18,9 +20,6 @@ class Forwarding:
             budget=budget,
             is_restarting=process.machine.nodes.is_restarting,
         )
-        self.findings = self._check.findings
-        self.heard = set()
-        """The hosts that have answered ARP in this round."""
 
     def on_members(self):
         process, facts = self._process, self._process.machine.facts
@@ -40,7 +39,7 @@ class Forwarding:
         self._check.set_cluster(own, peers, may_move=may_move, is_starting=process.is_starting)
         self._publish()
 
-    def run(self):
+    async def run(self):
         check, node, answers, seen = self._check, self._node, [], None
         while True:
             api, facts = self._process.api, self._process.machine.facts
@@ -57,23 +56,25 @@ class Forwarding:
             for name in check.deserted():
                 self._process.machine.nodes.on_not_serving(name, now=self._world.now)
             self._publish()
-            yield ROUND_S
+            await asyncio.sleep(ROUND_S)
 
     def _publish(self):
         if self._node.protocol:
             obstacle = self._check.probation.failback_obstacle
             self._process.machine.set_failback_obstacle(obstacle, self._check.held)
-        if self.findings != self._check.findings:
-            self.findings = self._check.findings
+        if self._process.own_findings != self._check.findings:
+            self._process.own_findings = self._check.findings
             self._world.after(WAY_S, self._world.gossip)
+        if self._process.machine.has_news:
+            self._process.act()
 
     def _send(self, query):
         world, node = self._world, self._node
         if isinstance(query, HostQuery):
-            self.heard.clear()
+            self._process.heard.clear()
             for sent in self._process.announcer.probes_through(*query, None, is_ordinary=True):
                 world.probe(node, sent, None)
-            return query.ip in self.heard
+            return query.ip in self._process.heard
         via = world.by_mac[query.mac]
         if world.setup.network is Network.ISOLATED or not world.delivers(via.name, query.ip):
             return False

@@ -46,7 +46,7 @@ def test_an_owner_whose_terminating_pod_refuses_hands_over_at_once():
     assert world.answers(ip) == {owner.name}
     refusing = replace(world.api.endpoints, refusing=frozenset({owner.name}))
     api = replace(world.api, endpoints=refusing, sharers=Sharers(lambda _: refusing))
-    owner.process.deliver(owner.process.on_api, api)
+    owner.process.call(owner.process.on_api, api)
     world.run(0.01)
     assert world.answers(ip) == {successor.name}
 

@@ -2,12 +2,12 @@
 
 import pytest
 from tests.support.frames import CLIENT_IP, mac_of
+from tests.support.ownership.fabric import Target
 from tests.support.ownership_world import Network, started, time_to_move
 
 from ferrolb.decisions.announce import Announce
 from ferrolb.decisions.election import PROTOCOL
 from ferrolb.decisions.failover import NodeSilent, Probe
-from ferrolb.decisions.liveness import Echo
 
 
 @pytest.mark.rule("L1", "C-22")
@@ -22,7 +22,7 @@ def test_a_former_owner_answers_until_the_new_one_does_and_stops_without_a_pass(
         if other.name not in world.announcers(ip):
             assert world.announcers(ip) == [owner.name]
             world.run(0.0001)
-    owner.process.makes_passes = False
+    owner.process.hold_passes()
     world.run(0.001)
     assert world.announcers(ip) == [other.name]
 
@@ -83,6 +83,7 @@ def test_only_a_client_that_retries_in_vain_ends_the_grace(pause_s, moves):
 def test_a_speaker_that_stops_on_a_cordoned_node_hands_over_and_ends_at_once():
     world, ip, (owner, _) = started(nodes=2, network=Network.ISOLATED)
     world.strike(owner, "cordoned")
+    world.run(0.05)  # until the watches bring it
     world.restart_speaker(owner, 60)
     assert time_to_move(world, ip, within_s=0.1) < 0.02
     assert owner.process is None
@@ -101,9 +102,9 @@ def test_an_address_returns_to_a_rebooted_node_only_with_its_service_proxy():
 def test_at_rest_two_nodes_send_ten_echoes_a_second_to_the_owner_alone():
     world, _, (owner, *_) = started(nodes=6, addresses=1)
     echoes, send = [], world.echo
-    world.echo = lambda asker, echo: (echoes.append(echo), send(asker, echo))
+    world.echo = lambda asker, echo: echoes.append(echo) or send(asker, echo)
     world.run(1)
-    assert echoes == [Echo(owner.name, None, tests_gossip_port=False)] * 20
+    assert echoes == [Target(owner.name)] * 20
 
 
 def test_a_node_without_a_carrier_takes_nothing_and_knows_that_it_is_cut_off():

@@ -1,4 +1,7 @@
-"""Runs whole controllers and speakers on `memory_hosts`, in virtual time."""
+"""Runs whole controllers and speakers on `memory_hosts`, in virtual time.
+
+They have the shipped defaults, unless a test sets `flags`.
+"""
 
 import asyncio
 from contextlib import asynccontextmanager
@@ -34,8 +37,8 @@ TAKEAWAY_S = 5.0
 HOLD_S = 7.5 + AT_ONCE_S
 """Speakers await further deletions for 0.5 s, and use a former configuration for up to 7 s."""
 
-FAST_FAILOVER_S = 0.3
-"""As in a lab, unless the flags `gossip` have `failover_time_s` or `failover_times`."""
+FAILOVER_S = FailoverTimes().long_s
+"""The default. The flags `gossip` may have `failover_time_s` or `failover_times` instead."""
 
 CONTROLLER = ("c1",)
 ONE_SPEAKER = ("n1",)
@@ -44,6 +47,7 @@ ALL = CONTROLLER + SPEAKERS
 
 _COMMON = {"namespace": objects.OWN, "port": 0, "health_probe_port": 0}
 _NO_FILE = Path("/nonexistent")
+_SECRET = bytes(range(32))
 
 
 def run_programs(main):
@@ -135,9 +139,15 @@ class Cluster:
             flags = self._described.get("Flags controller", {})
             await run_controller(ControllerOptions(**_COMMON, pod_name=name, **flags))
             return
-        settings = {"tuning_file": _NO_FILE, **self._described.get("Flags gossip", {})}
-        fixed_s = settings.pop("failover_time_s", FAST_FAILOVER_S)
-        settings.setdefault("failover_times", FailoverTimes.fixed(fixed_s))
+        settings = {
+            "tuning_file": _NO_FILE,
+            "secret": _SECRET,
+            **self._described.get("Flags gossip", {}),
+        }
+        if fixed_s := settings.pop("failover_time_s", None):
+            settings["failover_times"] = FailoverTimes.fixed(fixed_s)
+        elif "failover_times" not in settings:
+            settings.setdefault("failover_time_source", "the default on a physical machine")
         gossip = GossipOptions(
             bind_address=ip_address(self.get(f"Pod {name}")["status"]["podIP"]),
             labels="component=speaker",

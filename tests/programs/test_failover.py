@@ -9,6 +9,7 @@ from tests.fakes.memory_hosts import read_arp
 from tests.programs.cluster import (
     AT_ONCE_S,
     CONTROLLER,
+    FAILOVER_S,
     ONE_SPEAKER,
     REPORT_S,
     SPEAKERS,
@@ -45,7 +46,6 @@ from tests.support.frames import CLIENT, question_of_client
 from ferrolb.platform.net import KUBELET_PORT
 from ferrolb.protocols.arp_ndp import gratuitous_arp
 
-FAILOVER_S = 0.3
 GRACE_S = 8
 GRACE = flags("gossip", restart_grace_s=GRACE_S)
 SHUTDOWN_CHECK_S = 0.4 + AT_ONCE_S
@@ -62,7 +62,7 @@ async def client_is_led_to(cluster):
     return [f"n{read_arp(frame)[1][-1]}" for frame in replies]
 
 
-@pytest.mark.parametrize("failover_s", [FAILOVER_S, 3])
+@pytest.mark.parametrize("failover_s", [0.3, 3])
 @in_virtual_time
 async def test_a_dead_nodes_address_moves_after_its_failover_time(failover_s):
     async with running(SPEAKERS, flags("gossip", failover_time_s=failover_s)) as cluster:
@@ -81,7 +81,7 @@ async def test_a_dead_nodes_address_moves_after_its_failover_time(failover_s):
 async def test_a_node_that_returns_at_once_is_reported_and_one_node_answers():
     async with running(SPEAKERS) as cluster:
         cluster["n1"].is_cut = True
-        await asyncio.sleep(1.5)
+        await asyncio.sleep(FAILOVER_S + 1.2)
         cluster["n1"].is_cut = False
         sight = await cluster.after(REPORT_S)
         assert len(sight.owners) == 1
@@ -318,7 +318,7 @@ async def test_a_stand_in_writes_the_status_that_the_absent_speaker_has_not():
 async def test_a_node_that_loses_its_own_address_does_not_veto_the_takeover():
     async with running(SPEAKERS, NO_PROBES) as cluster:
         cluster.change({"Links n1": {"eth0": {"addresses": ()}}})
-        assert (await cluster.after(2 * FAILOVER_S + AT_ONCE_S)).owners == ["n2"]
+        assert (await cluster.after(FAILOVER_S + 0.3 + AT_ONCE_S)).owners == ["n2"]
 
 
 DROPPING = flags("speaker", drops_dead_endpoints=True) | flags(
@@ -337,7 +337,7 @@ async def test_the_pod_of_a_dead_node_is_marked_if_its_service_asks(asks):
         cluster.start("n2")
         await asyncio.sleep(2 * REPORT_S)
         cluster.unplug("n2")
-        sight = await cluster.after(REPORT_S)
+        sight = await cluster.after(FAILOVER_S + REPORT_S)
         assert "state controller dropsDeadEndpoints" in sight
         assert ("event Pod web-n2 Warning NodeSilent" in sight) == asks
         assert ("count c1 ferrolb_dead_endpoints_dropped_total()=1" in sight) == asks

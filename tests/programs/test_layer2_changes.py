@@ -5,7 +5,7 @@ from functools import partial
 from tests.fakes.memory_hosts import GATEWAY
 from tests.programs.cluster import (
     AT_ONCE_S,
-    FAST_FAILOVER_S,
+    FAILOVER_S,
     HOLD_S,
     ONE_SPEAKER,
     SPEAKERS,
@@ -127,7 +127,7 @@ CHANGES = {
         link("n1", "eth1", has_carrier=False),
         given=ETH1 | ON_ETH1,
         remembered=FORMER_INTERFACES,
-        takes_s=FAST_FAILOVER_S + AT_ONCE_S,
+        takes_s=FAILOVER_S + AT_ONCE_S,
     ),
     "naming a missing interface": moved(
         ON_ETH1, given=link("n2", "eth1"), remembered=FORMER_INTERFACES

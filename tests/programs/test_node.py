@@ -7,7 +7,7 @@ import pytest
 from tests.fakes.memory_hosts import REQUEST
 from tests.programs.cluster import (
     AT_ONCE_S,
-    FAST_FAILOVER_S,
+    FAILOVER_S,
     ONE_SPEAKER,
     REPORT_S,
     SPEAKERS,
@@ -80,7 +80,7 @@ async def test_an_address_leaves_when_the_interface_in_its_subnet_fails():
     links += [link(f"n{n}", "eth1", f"10.0.0.20{n}/24") for n in (1, 2)]
     async with running(SPEAKERS, *links) as cluster:
         cluster.change(link("n1", "eth1", has_carrier=False))
-        assert set((await cluster.after(FAST_FAILOVER_S + AT_ONCE_S)).owners) == {"n2"}
+        assert set((await cluster.after(FAILOVER_S + AT_ONCE_S)).owners) == {"n2"}
 
 
 @in_virtual_time

@@ -7,6 +7,7 @@ import pytest
 from tests.fakes.memory_api import merge
 from tests.programs.cluster import (
     AT_ONCE_S,
+    FAILOVER_S,
     HOLD_S,
     ONE_SPEAKER,
     REPORT_S,
@@ -116,7 +117,8 @@ async def test_a_tuned_gossip_is_fast_on_request_if_its_packets_allow(
     path.write_text(json.dumps(FILE | tuning))
     async with running(
         ONE_SPEAKER,
-        flags("gossip", tuning_file=path, failover_profile=profile, failover_time_source="a flag"),
+        flags("gossip", tuning_file=path, failover_profile=profile),
+        flags("gossip", failover_time_s=2, failover_time_source="a flag"),
     ) as cluster:
         sight = await cluster.after(0)
         assert ("fact n1 gossip.isFast=False" not in sight) == is_fast
@@ -211,7 +213,7 @@ async def test_a_speaker_with_too_many_interfaces_to_tell_warns_and_takes_over(l
         await asyncio.sleep(REPORT_S)
         assert log("warning", "too many interfaces to tell the other speakers: exclude some")
         cluster.unplug("n1")
-        assert f"answer {IP} by n2" in await cluster.after(1)
+        assert f"answer {IP} by n2" in await cluster.after(FAILOVER_S + 1)
 
 
 @in_virtual_time

@@ -8,6 +8,7 @@ from tests.fakes.memory_platform import Rules
 from tests.fakes.memory_router import ASN
 from tests.programs.cluster import (
     AT_ONCE_S,
+    FAILOVER_S,
     HOLD_S,
     ONE_SPEAKER,
     REMARK_S,
@@ -65,7 +66,6 @@ from ferrolb.protocols.arp_ndp import ASK_S, GONE_S, ArpPacket, encode_arp
 
 SAMPLES_S = 2 * REPORT_S
 """One periodic check finds it, and the next sample of the facts reports it."""
-FAILOVER_S = 0.3
 DEATH_S = 16
 """The gossip declares a death within 8 s, and the report waits for up to 6 s more."""
 ETH1 = link("n1", "eth1", "10.1.0.1/24") | link("n2", "eth1", "10.1.0.2/24")
@@ -135,7 +135,8 @@ async def test_each_move_is_logged_with_its_cause():
     ) as story:
         await story.skip()
         for title, (patch, undo) in causes.items():
-            assert (await story.step(title, patch)).owners == ["n2"]
+            for_s = REPORT_S + FAILOVER_S * (title == "no carrier")
+            assert (await story.step(title, patch, for_s=for_s)).owners == ["n2"]
             await story.skip(undo, for_s=1)
 
 
@@ -447,11 +448,12 @@ async def test_a_short_silence():
         NO_PROBES,
         annotated(LAYER2, "failback", "never"),
         annotated(LAYER2, "placement", "spread"),
+        flags("gossip", failover_time_s=0.3),  # so short that the gossip notices nothing
     ) as story:
         await story.skip()
         [owner] = (await story.cluster.after(0)).owners
         story.cluster[owner].is_cut = True
-        await story.step("the owner is silent", for_s=1.5 * FAILOVER_S)
+        await story.step("the owner is silent", for_s=0.45)
         story.cluster[owner].is_cut = False
         await story.step("it is back")
 

@@ -12,6 +12,7 @@ from tests.fakes.memory_hosts import GATEWAY_MAC, REQUEST
 from tests.fakes.memory_sockets import Echoes
 from tests.programs.cluster import (
     AT_ONCE_S,
+    FAILOVER_S,
     ONE_SPEAKER,
     REPORT_S,
     RETURN_S,
@@ -118,7 +119,7 @@ async def test_a_failed_node_that_returns_with_metallb_is_recorded_as_back(log, 
     async with running(SPEAKERS, NO_PROBES, for_s=2 * REPORT_S) as cluster:
         cluster.unplug("n1")
         cluster.kill("n1")
-        await asyncio.sleep(10)
+        await asyncio.sleep(FAILOVER_S + 10)
         assert states_of_n1() == ["silent"]
         cluster.change(SLOW_FAILOVER)
         monkeypatch.setattr(Members, "send", lambda *_, **__: None)

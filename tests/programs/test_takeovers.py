@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from tests.fakes.memory_hosts import ARP, REQUEST, read_arp
 from tests.fakes.memory_sockets import GroupMemberships
-from tests.programs.cluster import REPORT_S, in_virtual_time, running
+from tests.programs.cluster import FAILOVER_S, REPORT_S, in_virtual_time, running
 from tests.programs.objects import (
     BGP,
     LAYER2,
@@ -79,7 +79,7 @@ async def test_no_address_is_announced_twice_before_all_are_announced_once(monke
         slow_down_passes(monkeypatch)
         cluster.unplug("n1")
         sent = len(cluster.network.frames)
-        await asyncio.sleep(5)
+        await asyncio.sleep(FAILOVER_S + 5)
         frames = (frame for _, name, frame in cluster.network.frames[sent:] if name == "n2")
         requests = [read_arp(frame) for frame in frames if frame[12:14] == ARP]
         ips = [
@@ -111,6 +111,7 @@ def dual_stack_on_n1(count):
 
 @in_virtual_time
 async def test_no_cost_grows_faster_than_the_addresses(monkeypatch):
+    timing = flags("gossip", failover_time_s=0.3)  # or the pings would dilute the growth
     compared = []
 
     def compare(memberships, wanted, *, among=None, sync=GroupMemberships.sync):
@@ -119,7 +120,9 @@ async def test_no_cost_grows_faster_than_the_addresses(monkeypatch):
 
     async def lines_for(count):
         compared.clear()
-        async with running(SPEAKERS[:2], dual_stack_on_n1(count), NO_PROBES, for_s=8) as cluster:
+        async with running(
+            SPEAKERS[:2], dual_stack_on_n1(count), NO_PROBES, timing, for_s=8
+        ) as cluster:
             cluster.unplug("n1")
             died_at = clock.now()
             with counting() as work:

@@ -1,6 +1,7 @@
 """When an address moves. Labs show that it does; its times are pinned here, on a virtual clock."""
 
 import pytest
+from tests.programs.cluster import FAILOVER_S
 from tests.programs.manifests import served
 from tests.programs.scenario import DEAD_S, REPORT_S, START_S
 from tests.support.cluster import advertisement, pool, with_failback
@@ -13,7 +14,7 @@ pytestmark = pytest.mark.rule("L1", "L2")
 IP = "10.0.0.1"
 GRACE_S = 6
 AT_ONCE_S = 0.5
-"""The default failover time, and the successor's checks."""
+"""The failover time of a node whose speaker has ended, and the successor's checks."""
 SUSPECTED_S = 1.5
 """Until the gossip suspects a silent speaker, with which its grace begins."""
 
@@ -27,13 +28,14 @@ def serve(scenario, layer2=None):
 
 @pytest.mark.rule("C-6", "C-22")
 @pytest.mark.parametrize("fault", ["crash", "death"])
-def test_an_owner_is_replaced_at_once_and_returns_without_a_gap(start_scenario, fault):
+def test_an_owner_is_replaced_in_time_and_returns_without_a_gap(start_scenario, fault):
     scenario = start_scenario(restart_grace_s=0)
     owner = serve(scenario)
     if fault == "crash":
         scenario.kill(owner)
     else:
         scenario.power_off(owner)
+        scenario.wait(FAILOVER_S)
     scenario.wait(AT_ONCE_S)
     successor = scenario.owner(IP)
     assert successor != owner

@@ -100,7 +100,11 @@ class _Program:
         self._peers = peers = Peers(options, holder, own=own, key=key, act=self._act)
         self._clients = Clients(options.addresses, holder, peers)
         self._echoes = EchoDriver(
-            holder.machine, peers, address_of=peers.addresses.get, act=self._act
+            holder.machine,
+            peers,
+            address_of=peers.addresses.get,
+            act=self._act,
+            is_own=lambda ip: ip in holder.held,
         )
         self._frames = FrameDriver(holder.announcer, _Uncounted())
         holder.announcer.set_listener(self)

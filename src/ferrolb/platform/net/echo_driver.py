@@ -52,15 +52,18 @@ class EchoDriver:
         *,
         address_of: Callable[[NodeName], IPAddress | None],
         act: Callable[[], None],
+        is_own: Callable[[IPAddress], bool] = lambda _: False,
     ) -> None:
         """Create the sender of ICMP echoes for the failover state machine `machine`.
 
-        `act` is called when the state machine may have new actions to perform.
+        `act` is called when the state machine may have new actions to perform. `is_own` tells
+        whether another node's address has moved to this node's kernel, which would answer for it.
         """
         self._machine = machine
         self._members = members
         self._address_of = address_of
         self._act = act
+        self._is_own = is_own
         self._echoes = Echoes(lambda sock: answering_loop().answer(sock, self._on_readable))
         self._unanswered: dict[IPAddress, set[tuple[NodeName, IPAddress | None]]] = {}
         self._connecting: set[asyncio.Task[None]] = set()
@@ -121,6 +124,8 @@ class EchoDriver:
 
     async def _connect(self, echo: Echo, ip: IPAddress) -> None:
         """Test by a TCP connection to the gossip's port whether a node's kernel answers."""
+        if self._is_own(ip):  # since the echo
+            return
         if (is_open := await is_listening(ip, self._members.port)) is not None:
             self._machine.nodes.on_gossip_port(echo.node, echo.address, is_open=is_open, now=now())
             if self._machine.has_news:

@@ -79,7 +79,7 @@ def new_prober():
     [
         pytest.param(ProbeTarget("eth0", VIP), 0, [0.03] * 2, id="free address"),
         pytest.param(
-            ProbeTarget("eth0", VIP), 7, [1, 2, 4, 8, 16, 30, 30, 0.03, 0.03], id="foreign host"
+            ProbeTarget("eth0", VIP), 7, [1, 2, 3, 3, 3, 3, 3, 0.03, 0.03], id="foreign host"
         ),
         pytest.param(ProbeTarget("eth0", MAC, 0.0), 0, [0.03, 0.03, 1.03, 1], id="dead owner"),
         pytest.param(ProbeTarget("eth0", MAC, 0.0), 2, [1, 1, *[0.03] * 11, 1.03], id="veto ends"),

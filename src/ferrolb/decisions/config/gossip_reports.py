@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, NamedTuple
+from datetime import timedelta
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
+    from datetime import datetime
 
-    from ferrolb.decisions.config.facts import NodeFacts
+    from ferrolb.decisions.config.facts import NodeFacts, UnreachedFacts
+
+_ALIVE: Final = timedelta(seconds=20)
+"""For how long a report proves that its speaker runs. Others take up to 17 s to correct theirs."""
 
 
 class FilteredPath(NamedTuple):
@@ -36,18 +41,25 @@ class GossipGaps:
     filtered: tuple[FilteredPath, ...] = ()
     without_api: frozenset[str] = frozenset()
     """Nodes whose speakers gossip, but cannot reach the API server. Their own reports are old."""
+    outdated: frozenset[str] = frozenset()
+    """Nodes whose reports are from a time when they were cut off, as later reports show."""
 
 
-def gossip_gaps(facts: Mapping[str, NodeFacts]) -> GossipGaps:
+def gossip_gaps(facts: Mapping[str, NodeFacts], now: datetime | None = None) -> GossipGaps:
     """Find blocked gossip paths and dead nodes in the facts of speakers whose Pods are ready."""
     reports = [
         (node, other)
         for node, own in facts.items()
         for other in own.unreached
-        # a report from before the other's start concerns its previous run
-        if other.node in facts and facts[other.node].started <= own.written
+        if other.node in facts and _concerns_this_run(other, own, facts[other.node])
     ]
     reporting = {node for node, _ in reports}
+    outdated = frozenset(
+        node
+        for node, other in reports
+        if other.node not in reporting and _is_disproved(other, facts[node], facts[other.node], now)
+    )
+    reports = [(node, other) for node, other in reports if node not in outdated]
     dead = frozenset(each.node for _, each in reports if each.is_node_silent) - reporting
     silent = dead.union(each.node for _, each in reports if each.was_member) - reporting
     blocked = sorted(
@@ -55,14 +67,31 @@ def gossip_gaps(facts: Mapping[str, NodeFacts]) -> GossipGaps:
     )
     running = facts.keys() - silent
     without_api = _nodes_without_api(facts[node] for node in running) - silent
-    paths = (path for node in running - without_api for path in _filtered_paths(facts[node]))
+    paths = (
+        path for node in running - without_api - outdated for path in _filtered_paths(facts[node])
+    )
     return GossipGaps(
         blocked=tuple(blocked),
         silent=silent,
         dead=dead,
         filtered=tuple(sorted(path for path in paths if path.target not in silent)),
         without_api=without_api,
+        outdated=outdated,
     )
+
+
+def _concerns_this_run(claim: UnreachedFacts, own: NodeFacts, other: NodeFacts) -> bool:
+    """Return False for a speaker that was missed before its start, and may not have joined yet."""
+    return other.started <= max(claim.since or own.written, own.written - _ALIVE)
+
+
+def _is_disproved(
+    claim: UnreachedFacts, own: NodeFacts, other: NodeFacts, now: datetime | None
+) -> bool:
+    """Return whether a speaker that is said to be gone has written a report since, and lately."""
+    is_later = other.written > (claim.since or own.written)
+    is_recent = (now or own.written) - other.written < _ALIVE
+    return (claim.was_member or claim.is_node_silent) and is_later and is_recent
 
 
 def _nodes_without_api(reports: Iterable[NodeFacts]) -> frozenset[str]:

@@ -36,13 +36,17 @@ class Publication:
         self._limit = _RateLimit()
         # Samples and addresses can change with the Services, which must not delay a fault's report.
         self._lane_limit = _RateLimit()
+        # Nor must anything else delay the news that a node or a link has failed, or is back.
+        self._alarm_limit = _RateLimit()
 
     def offer(self, facts: NodeFacts, *, now: float) -> bool:
         """Make `facts` the report to publish about this node; return whether it was accepted.
 
         It is refused if nothing relevant has changed, or if the rate limit is exhausted.
         """
-        if self.facts is None or _essence(facts) != _essence(self.facts):
+        if self.facts is not None and _alarms(facts) != _alarms(self.facts):
+            is_accepted = self._alarm_limit.take(now) or self._limit.take(now)
+        elif self.facts is None or _essence(facts) != _essence(self.facts):
             is_accepted = self._limit.take(now)
         else:
             has_changed = (facts.lanes, facts.addresses) != (self.facts.lanes, self.facts.addresses)
@@ -50,6 +54,15 @@ class Publication:
         if is_accepted:
             self.facts = facts
         return is_accepted
+
+
+def _alarms(facts: NodeFacts) -> object:
+    """Return the nodes, links and BGP sessions that a report says are down."""
+    return (
+        [each.node for each in facts.unreached],
+        [each.name for each in facts.interfaces if not each.has_carrier],
+        [each.peer for each in facts.sessions if each.failure],
+    )
 
 
 def _essence(facts: NodeFacts) -> object:

@@ -76,10 +76,18 @@ def test_an_unlisted_address_was_not_asked_for_unless_the_list_is_cut():
         ({"a": missing("b", was_member=False), "b": facts()}, (("a", "b"),), set()),
         ({"a": missing("b"), "b": facts()}, (), {"b"}),
         ({"a": missing("b")}, (), set()),
+        ({"a": missing("b"), "b": facts(written=NOON + timedelta(seconds=1))}, (), set()),
         ({"a": missing("b"), "b": facts(started=NOON + timedelta(seconds=1))}, (), set()),
     ],
-    ids=["partition", "never reached", "dead", "not ready", "restarted"],
+    ids=["partition", "never reached", "dead", "not ready", "has written since", "restarted"],
 )
 def test_a_blocked_port_differs_from_a_dead_speaker(reports, blocked, silent):
     gaps = gossip_gaps(reports)
     assert (gaps.blocked, gaps.silent) == (blocked, silent)
+
+
+def test_a_later_report_disproves_a_death_only_for_a_while():
+    reports = {"a": missing("b"), "b": facts(written=NOON + timedelta(seconds=1))}
+    soon, late = (gossip_gaps(reports, NOON + timedelta(seconds=age)) for age in (10, 30))
+    assert (soon.silent, soon.outdated) == (set(), {"a"})
+    assert (late.silent, late.outdated) == ({"b"}, set())

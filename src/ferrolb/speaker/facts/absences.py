@@ -1,0 +1,96 @@
+"""Decides which other speakers this one reports as unreached, and when it is no judge of that.
+
+This module does no I/O; `now` is monotonic time.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.config import UnreachedFacts
+from ferrolb.speaker.facts.first_seen import FirstSeen
+
+if TYPE_CHECKING:
+    from collections.abc import Set
+    from datetime import datetime
+
+    from ferrolb.model import NodeName
+
+UNREACHED_S: Final = 3.0
+UNREACHED_PER_MEMBER_S: Final = 0.25
+"""Extra seconds, per gossip member, that a speaker must be missing before it is reported.
+
+Every other speaker reports it by writing its own ConfigurationState. In a large cluster, a mere
+restart must not cause that many writes. The few that ping a node report its silence at once.
+"""
+
+RECONNECTED_S: Final = 10.0
+"""How long the results of probes may still be from the time when this node was cut off."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Contacts:
+    """What this speaker knows of the others at one moment."""
+
+    members: Set[NodeName]
+    """The other speakers in the gossip."""
+    missing: Set[NodeName]
+    """Those that should be in it."""
+    former: Set[NodeName]
+    """Those of them that have been in it."""
+    dead: Set[NodeName]
+    """Former members that have not left on purpose."""
+    silent: Set[NodeName]
+    """The nodes that have lately missed pings for their failover time."""
+    closed: Set[NodeName]
+    """Missing nodes on which no TCP port answers."""
+    has_api: bool
+    has_all_links: bool
+
+
+class Absences:
+    """Follows `Contacts`. What this node has seen while it was cut off is forgotten afterwards."""
+
+    def __init__(self) -> None:
+        self.unreached: tuple[UnreachedFacts, ...] = ()
+        self.trusts_probes = True
+        """Whether this speaker's pings and probes say something about other nodes."""
+        self._missed: FirstSeen[NodeName, tuple[float, datetime]] = FirstSeen()
+        self._silent: Set[NodeName] = frozenset()
+        self._was_cut_off = False
+        self._cut_off_at = -inf
+
+    def observe(self, seen: Contacts, *, now: float, wall: datetime) -> None:
+        """Update `unreached` and `trusts_probes`."""
+        lost = {*seen.silent, *seen.dead}
+        is_alone = bool(lost) and seen.members <= lost
+        is_cut_off = is_alone or not seen.has_api
+        if self._was_cut_off and not (is_alone and seen.has_api):
+            self._missed.observe((), (now, wall))
+            self._silent = frozenset()
+        self._was_cut_off = is_cut_off
+        if is_cut_off:
+            self._cut_off_at = now
+        self.trusts_probes = now >= self._cut_off_at + RECONNECTED_S
+        # the gossip takes over, with no gap
+        self._silent = {*seen.silent, *(name for name in self._silent if name in seen.missing)}
+        missed = self._missed.observe(sorted({*seen.missing, *self._silent}), (now, wall))
+        patience_s = UNREACHED_S + UNREACHED_PER_MEMBER_S * (len(seen.members) + 1)
+        # if this node is the one that is cut off, the others will have said so within the patience
+        may_be_own_fault = not seen.has_all_links or (is_alone and len(lost) > 1)
+        found = []
+        for name, (since, since_wall) in missed.items() if seen.has_api else ():
+            is_lasting = now - since >= patience_s
+            if is_lasting or name in self._silent:
+                is_sure = is_lasting or not may_be_own_fault
+                found.append(
+                    UnreachedFacts(
+                        node=name,
+                        was_member=is_sure and (name in seen.former or name in self._silent),
+                        is_node_silent=is_sure and (name in seen.silent or name in seen.closed),
+                        since=since_wall,
+                    )
+                )
+        self.unreached = tuple(found)

@@ -1,0 +1,59 @@
+"""Which nodes a speaker reports as unreached, before, while and after it is cut off."""
+
+from dataclasses import replace
+from datetime import UTC, datetime
+
+from ferrolb.speaker.facts.absences import RECONNECTED_S, Absences, Contacts
+
+WALL = datetime(2026, 1, 1, tzinfo=UTC)
+BOTH = {"n2", "n3"}
+NONE = frozenset()
+WELL = Contacts(
+    members=BOTH,
+    missing=NONE,
+    former=NONE,
+    dead=NONE,
+    silent=NONE,
+    closed=NONE,
+    has_api=True,
+    has_all_links=True,
+)
+ALONE = replace(WELL, members=NONE, missing=BOTH, former=BOTH, dead=BOTH, closed=BOTH)
+
+
+def report(absences, now, contacts):
+    """Return by unreached node whether it is called dead."""
+    absences.observe(contacts, now=now, wall=WALL)
+    return {each.node: each.is_node_silent for each in absences.unreached}
+
+
+def test_a_silent_node_is_reported_at_once_and_until_it_is_back():
+    absences = Absences()
+    assert report(absences, 0, replace(WELL, silent={"n2"})) == {"n2": True}
+    assert "n2" in report(absences, 2, replace(WELL, members={"n3"}, missing={"n2"}))
+    assert report(absences, 4, WELL) == {}
+
+
+def test_a_node_that_reaches_no_other_gives_them_time_to_contradict():
+    absences = Absences()
+    assert report(absences, 0, replace(WELL, silent=BOTH)) == {"n2": False, "n3": False}
+    assert report(absences, 4, ALONE) == {"n2": True, "n3": True}
+
+
+def test_what_a_node_has_seen_while_cut_off_is_forgotten():
+    absences = Absences()
+    for now in (0, 20):
+        report(absences, now, ALONE)
+    half_back = replace(ALONE, members={"n2"}, missing={"n3"}, dead={"n3"})
+    assert (report(absences, 22, half_back), absences.trusts_probes) == ({}, False)
+    assert (report(absences, 20 + RECONNECTED_S, half_back), absences.trusts_probes) == (
+        {"n3": True},
+        True,
+    )
+
+
+def test_nothing_waits_for_the_api_server_to_return():
+    absences = Absences()
+    for now in (0, 20):
+        assert report(absences, now, replace(ALONE, has_api=False)) == {}
+    assert report(absences, 22, ALONE) == {}

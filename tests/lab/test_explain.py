@@ -99,8 +99,8 @@ class Scene:
         finally:
             self.lab.heal(kind, target)
 
-    def paste_remedy(self, cause: str) -> None:
-        paste(self.cluster, wait_explained(self.cluster, f"default/{self.name}", 1, cause))
+    def paste_remedy(self, cause: str, status: int = 1) -> None:
+        paste(self.cluster, wait_explained(self.cluster, f"default/{self.name}", status, cause))
 
     def repair_with_side_effects(self, cause: str, status: int = 1) -> None:
         """Nothing runs until the user removes the comment signs."""
@@ -110,7 +110,7 @@ class Scene:
         self.wait_works()
 
     def wait_works(self) -> None:
-        wait_explained(self.cluster, f"default/{self.name}", 0, "is announced")
+        wait_explained(self.cluster, f"default/{self.name}", 0, "it is normal that")
 
     def repair(self, cause: str) -> None:
         """The pasted commands alone are enough."""
@@ -218,7 +218,7 @@ def test_address_outside_the_subnets(scene):
         advertisement(),
         scene.service(),
     )
-    scene.repair_with_side_effects("outside the nodes' subnets", status=2)
+    scene.repair_with_side_effects("outside the nodes' subnets", status=0)
     assert scene.cluster.address(scene.name) == scene.ip
 
 
@@ -258,10 +258,10 @@ def test_router_without_bfd_and_graceful_restart(scene):
     scene.cluster.offer_graceful_restart(is_offered=False)
     try:
         scene.over_bgp(enableGracefulRestart=True)
-        scene.paste_remedy("does not offer graceful restart")
+        scene.paste_remedy("does not offer graceful restart", status=0)
         scene.apply(bfd_object())  # only now, because its finding takes over the first line
         scene.over_bgp(bfdProfile="fast", enableGracefulRestart=True)
-        scene.paste_remedy("no packets from the router on UDP port 3784")
+        scene.paste_remedy("no packets from the router on UDP port 3784", status=0)
         for text in ("does not offer graceful restart", "BGP continues without BFD"):
             wait_until(f"an event and a condition say: {text}", partial(reported, text))
         assert re.search(r"graceful_restart_refused\S+ 1", scene.cluster.metrics("n1"))

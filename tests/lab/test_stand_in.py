@@ -156,7 +156,7 @@ def test_new_clients_reach_the_node_of_a_killed_speaker(cluster):
         # as the garbage collector does when the speaker's Pod is deleted
         cluster.kubectl("delete", "servicel2statuses", "--all", "-n=metallb-system")
         cluster.wait_status("web", owner)
-        wait_explained(cluster, "default/web", 1, f"the speaker of {owner} is absent")
+        wait_explained(cluster, "default/web", 0, f"the speaker of {owner} is absent")
     assert held.broken == 0
     assert cluster.claimants(cluster.began) == {owner}
     cluster.wait_status("web", owner)

@@ -58,8 +58,8 @@ def follow_pages(cluster):
     start_router("FRR", cluster.lab, IPV6_NEIGHBOURS)
     reader = Reader(cluster, cluster.lab, SERVERS)
     reader.follow("README.md", skip=["FerroLB"])
-    # This pool is outside the nodes' subnet, so it is in doubt until a client has asked for it. The
-    # README's client may have learned the address from its announcement.
+    # This pool is outside the nodes' subnet, so it has a remark until a client has asked for it.
+    # The README's client may have learned the address from its announcement.
     cluster.lab.exec("client", ["ip", "neighbour", "flush", "all"])
     reader.follow("docs/tutorial.md", skip=["Install", "Run a web server"])
     reader.follow_until("docs/recipes/addresses.md", "Give a Gateway its address")

@@ -28,6 +28,8 @@ from ferrolb.sandbox.lab.folders import NODE_KUBECONFIG
 _COMMANDS: Final = threading.Semaphore(2)
 """More at once would starve the speakers, which would take each other for dead."""
 
+_HARMLESS: Final = ("annotationIgnored", "bfdDown", "outsideSubnets", "poolInvalid", "poolNotFound")
+"""For a Service that is announced, these are remarks, and `explain` exits with 0."""
 _PROMISED: Final = (
     "externalTrafficPolicy",
     "ipFamilyPolicy",
@@ -110,7 +112,8 @@ class Trial:
     def _is_expected(self, status: int, answer: Any) -> bool:
         """Faults that `explain` can be sure of come before those that it cannot."""
         if codes := [one.code for one in self.remaining if one.code and not one.is_remark]:
-            is_named = status != 0 and answer["code"] in codes and not self._awaits_reports(answer)
+            is_told = answer["code"] in codes and (status != 0 or answer["code"] in _HARMLESS)
+            is_named = is_told and not self._awaits_reports(answer)
             return is_named or self._was_repaired_too(answer)
         [fault] = self.remaining
         remarks = [one["code"] for one in answer["findings"]]
@@ -127,7 +130,8 @@ class Trial:
     def _was_repaired_too(self, answer: Any) -> bool:
         """The commands for one fault may also take care of the next."""
         has_pasted = any(one.repair is not Repair.BY_HAND for one in self.repaired)
-        return has_pasted and answer["severity"] == "ok" and self.tenant.is_served()
+        is_sound = answer["severity"] == "ok" and answer["code"] not in _HARMLESS
+        return has_pasted and is_sound and self.tenant.is_served()
 
     def _judge_remark(self, fault: Fault, answer: Any) -> None:
         """The text shows the remark, if there can be one, and `--connect` makes it the verdict."""
@@ -180,7 +184,10 @@ class Trial:
         seen = []
 
         def check() -> bool:
-            output = self._explain("-ojson")
+            # a doubt about the Pods would stand before a remark
+            has_remark = any(one.code in _HARMLESS for one in self.remaining)
+            doubts = ["--ignore=probesUnanswered,targetPortNotDeclared"] if has_remark else []
+            output = self._explain("-ojson", *doubts)
             seen[:] = [json.loads(output.text)]
             return is_right(output.status, seen[0])
 

@@ -24,7 +24,7 @@ _KINDS: Final = {
 """Each list, and its other names."""
 
 _COLUMNS: Final = {
-    "services": ("namespace name addresses ports pool nodes state", "why"),
+    "services": ("namespace name addresses ports pool nodes state why", "code"),
     "sessions": ("node peer address myASN peerASN state why", "since bfd"),
     "pools": ("name addresses assigned available state autoAssign quota namespaces why", "code"),
     "nodes": ("name version services state why", "code"),

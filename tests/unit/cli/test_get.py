@@ -41,11 +41,11 @@ def items(saved, words):
 
 def test_every_service_has_a_row_in_numeric_order(saved):
     heading, *rows = table(saved, "services")
-    assert heading == ["NAMESPACE", "NAME", "ADDRESSES", "PORTS", "POOL", "NODES", "STATE"]
+    assert heading == ["NAMESPACE", "NAME", "ADDRESSES", "PORTS", "POOL", "NODES", "STATE", "WHY"]
     assert rows[0] == [SHOP, "dns", "192.168.100.200", "UDP/53,TCP/53", "dns", FIRST, "announced"]
-    assert rows[2] == [SHOP, "late-1", "<none>", "TCP/80", "<none>", "<none>", "pending"]
+    assert rows[2][:-1] == [SHOP, "late-1", "<none>", "TCP/80", "<none>", "<none>", "pending"]
     assert [row[1] for row in rows[6:-1]] == [f"payment-gateway-frontend-{n}" for n in range(46)]
-    assert rows[-2][-2:] == ["<none>", "not announced"]
+    assert rows[-2][-3:-1] == ["<none>", "not announced"]
 
 
 def test_wide_and_json_have_the_cause(saved):

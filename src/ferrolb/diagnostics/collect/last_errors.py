@@ -6,9 +6,8 @@ import asyncio
 from contextlib import aclosing, suppress
 from typing import TYPE_CHECKING, Final
 
-import msgspec
-
 from ferrolb.diagnostics.collect.pod_logs import log_lines
+from ferrolb.diagnostics.snapshot import error_in
 from ferrolb.platform.kube import ApiClient, ApiError
 
 if TYPE_CHECKING:
@@ -23,14 +22,6 @@ _TAIL: Final = {"tailLines": "200"}
 
 _RECENT: Final = {"sinceSeconds": "600"}
 """Query parameters for only the recent log of a running Pod: older errors are probably fixed."""
-
-
-class _Record(msgspec.Struct):
-    """The fields that FerroLB's and MetalLB's log lines have in common."""
-
-    level: str = ""
-    msg: str = ""
-    error: str = ""
 
 
 async def read_last_errors(client: ApiClient, pods: Iterable[ProgramPod]) -> dict[str, str]:
@@ -51,16 +42,3 @@ async def read_last_errors(client: ApiClient, pods: Iterable[ProgramPod]) -> dic
         async with asyncio.timeout(_PATIENCE_S):
             await asyncio.gather(*map(read, pods))
     return found
-
-
-def error_in(line: str, *, has_ended: bool) -> str:
-    """Return the error in a log line, or "".
-
-    A line that is not JSON is taken as an error only if the program has exited (`has_ended`).
-    """
-    try:
-        record = msgspec.json.decode(line, type=_Record)
-    except msgspec.DecodeError, RecursionError:
-        return line.strip() if has_ended and not line.startswith("{") else ""
-    is_error = record.level == "error" or (record.level in {"warn", "warning"} and record.error)
-    return ": ".join(filter(None, (record.msg, record.error))) if is_error else ""

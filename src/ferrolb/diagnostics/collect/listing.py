@@ -10,12 +10,21 @@ from ferrolb.decisions.config import PEER_KIND, POOL_KIND
 from ferrolb.diagnostics.collect.checking import read_causes, read_programs
 from ferrolb.diagnostics.collect.source import CollectError
 from ferrolb.diagnostics.collect.spelling import did_you_mean
-from ferrolb.diagnostics.explain import Examination, ServiceCounts, Verdicts, needs_explanations
+from ferrolb.diagnostics.explain import (
+    MAX_EXPLAINED,
+    Examination,
+    ServiceCounts,
+    Verdicts,
+    needs_explanations,
+)
+from ferrolb.diagnostics.report import count_of
 from ferrolb.diagnostics.rows import (
+    NOT_EXAMINED,
     addresses_by_pool,
     natural,
     node_row,
     pool_names,
+    pool_of,
     pool_row,
     service_rows,
     services_by_node,
@@ -28,8 +37,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Iterable
 
     from ferrolb.diagnostics.collect.reading import SnapshotReader
-    from ferrolb.diagnostics.rows import ServiceRow
-    from ferrolb.model import JsonObject
+    from ferrolb.model import JsonObject, ServiceKey
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,7 +51,7 @@ class Wanted:
 
 
 async def _services(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
-    verdicts = await _read_verdicts(reader, wanted.namespace)
+    verdicts = await _read_verdicts(reader, wanted)
     if not wanted.namespace and (why := reader.snapshot().unread.get("Service")):
         hint = "; -n lists one namespace" if reader.client else ""
         raise CollectError("notReadable", f"The answer is not known: {why}{hint}.")
@@ -56,7 +64,7 @@ async def _services(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
         rows = [row for row in rows if row.key.namespace == wanted.namespace]
     if wanted.names:
         what = f"LoadBalancer Service in {wanted.namespace} named" if wanted.namespace else ""
-        known = {name for row in rows for name in _names_of(row)}
+        known = {name for row in rows for name in _names_of(row.key)}
         _require(what or "LoadBalancer Service", wanted.names, known)
     if wanted.pool and all(row.pool != wanted.pool for row in rows):
         reader.require(POOL_KIND)
@@ -69,7 +77,7 @@ async def _services(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
         for row in rows
         if wanted.pool in {"", row.pool}
         and (not wanted.node or wanted.node in row.nodes)
-        and not (wanted.names and _names_of(row).isdisjoint(wanted.names))
+        and not (wanted.names and _names_of(row.key).isdisjoint(wanted.names))
     ]
 
 
@@ -107,7 +115,7 @@ async def _pools(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
 
 
 async def _nodes(reader: SnapshotReader, wanted: Wanted) -> list[JsonObject]:
-    verdicts = await _read_verdicts(reader, "")
+    verdicts = await _read_verdicts(reader, Wanted())
     _require_installation(reader, wanted, "Node")
     examination = verdicts.service_counts.examination
     team = _team(reader, wanted)
@@ -136,20 +144,50 @@ async def ask_list(
         CollectError: there can be no list, or `wanted` names something that does not exist.
     """
     items = await _LISTS[kind](reader, wanted)
-    return items, sorted(set(reader.snapshot().unread.values()))
+    unknown = sorted(set(reader.snapshot().unread.values()))
+    if count := sum(item["why"] == NOT_EXAMINED for item in items):
+        unknown.append(
+            f"whether {count_of(count, 'Service')} work: only the speakers' reports were read; "
+            f"to examine up to {MAX_EXPLAINED}, choose them by name, -n, --pool or --node"
+        )
+    return items, unknown
 
 
-async def _read_verdicts(reader: SnapshotReader, namespace: str) -> Verdicts:
+async def _read_verdicts(reader: SnapshotReader, wanted: Wanted) -> Verdicts:
     """Read the Services and their nodes; the causes of faults only if any Service is examined."""
+    namespace = wanted.namespace
     await asyncio.gather(reader.read_configuration(), reader.read_visible_services(namespace))
     reader.require_installation()
     await reader.read_announcements()
     decisions = Decisions(reader.snapshot())
-    if namespace or needs_explanations(decisions):
-        await asyncio.gather(read_causes(reader, namespace), reader.read_endpoints())
+    only = _candidates(decisions, wanted)
+    if namespace or needs_explanations(decisions, only):
+        await asyncio.gather(read_causes(reader, namespace, only), reader.read_endpoints())
         await read_programs(reader)
         decisions = Decisions(reader.snapshot())
-    return Verdicts(ServiceCounts(decisions, namespace))
+    return Verdicts(ServiceCounts(decisions, namespace, only=only))
+
+
+def _candidates(decisions: Decisions, wanted: Wanted) -> set[ServiceKey] | None:
+    """Return the Services that the filters may select; None for all.
+
+    Only these are examined, so that a short list is complete however large the cluster is.
+    """
+    if not (wanted.names or wanted.pool or wanted.node):
+        return None
+    snapshot = decisions.snapshot
+
+    def may_be_on_node(key: ServiceKey) -> bool:
+        nodes = {*snapshot.layer2.get(key, ()), *snapshot.bgp.get(key, ())}
+        return wanted.node in nodes or not nodes
+
+    return {
+        key
+        for key, service in snapshot.services.items()
+        if not wanted.names or not _names_of(key).isdisjoint(wanted.names)
+        if not wanted.node or may_be_on_node(key)
+        if not wanted.pool or wanted.pool == pool_of(decisions, service)
+    }
 
 
 async def _read_installation(reader: SnapshotReader, wanted: Wanted, *kinds: str) -> None:
@@ -170,8 +208,8 @@ def _team(reader: SnapshotReader, wanted: Wanted) -> str:
     return "" if is_own else wanted.namespace
 
 
-def _names_of(row: ServiceRow) -> set[str]:
-    return {row.key.name, str(row.key)}
+def _names_of(key: ServiceKey) -> set[str]:
+    return {key.name, str(key)}
 
 
 def _chosen[T: str](what: str, names: Collection[str], existing: list[T]) -> list[T]:

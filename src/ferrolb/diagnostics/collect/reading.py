@@ -17,12 +17,16 @@ from ferrolb.diagnostics.collect.api import ApiSource
 from ferrolb.diagnostics.collect.archived import ArchiveSource
 from ferrolb.diagnostics.collect.backends import read_namespace_backends
 from ferrolb.diagnostics.collect.files import FileSource
+from ferrolb.diagnostics.collect.live import LiveSource
 from ferrolb.diagnostics.collect.source import CollectError, Query
 from ferrolb.diagnostics.collect.spelling import did_you_mean
 from ferrolb.diagnostics.snapshot import (
     DEFAULT_NAMESPACE,
+    MOVING_KINDS,
+    STATUS_KINDS,
     Snapshot,
     Webhook,
+    Writes,
     find_installation,
     program_of,
     read_mark,
@@ -45,7 +49,7 @@ from ferrolb.model import (
 from ferrolb.platform import kube
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from ferrolb.diagnostics.collect.source import Listing, Source
     from ferrolb.diagnostics.snapshot import ProgramPod
@@ -87,6 +91,9 @@ class SnapshotReader:
         self._objects: dict[str, list[JsonObject]] = {}
         self._service_texts: dict[ServiceKey, msgspec.Raw] = {}
         """The JSON of each Service, for its target ports, which the model does not have."""
+        self._moving: list[tuple[str, Sequence[msgspec.Raw]]] = []
+        """The lists of the objects whose changes move addresses."""
+        self._withdrawals = source.withdrawals if isinstance(source, LiveSource) else {}
         self._unread: dict[str, str] = {}
         self._undefined: set[str] = set()
         self.client = source.client if isinstance(source, ApiSource) else None
@@ -105,6 +112,7 @@ class SnapshotReader:
             service_objects=_Decoding(self._service_texts),
             unread=dict(self._unread),
             undefined=frozenset(self._undefined),
+            writes=Writes([*self._moving], {**self._withdrawals}),
             api_server=self.client.server if self.client else "",
             now=self.client.server_time if self.client else self._gathered,
         )
@@ -533,6 +541,8 @@ class SnapshotReader:
             self._unread[resource.kind] = listing.failure
         if listing.is_undefined:
             self._undefined.add(resource.kind)
+        if resource.kind in {*MOVING_KINDS, *STATUS_KINDS}:
+            self._moving.append((resource.kind, listing.items))
         return self._decode(resource, listing, decode)
 
     def _decode[T](

@@ -29,6 +29,7 @@ class Readiness(NamedTuple):
     """A warning for each failing node that has no interface to answer on."""
     backups: list[NodeName]
     """Those that send only a backup route for some Service."""
+    in_maintenance: list[NodeName]
 
     @property
     def text(self) -> str:
@@ -36,8 +37,12 @@ class Readiness(NamedTuple):
         parts = [f"not serving: {name_some(self.failing)}"] if self.failing else []
         parts += (f"not known: {name_some(nodes)} ({why})" for why, nodes in self.unchecked.items())
         parts += [f"only a backup: {name_some(self.backups)}"] if self.backups else []
+        parts += (
+            [f"in maintenance: {name_some(self.in_maintenance)}"] if self.in_maintenance else []
+        )
+        has_others = bool(parts)
         parts += [f"serving: {name_some(self.serving)}"] if self.serving else []
-        if len(self.serving) == 1 and not (self.failing or self.unchecked or self.backups):
+        if len(self.serving) == 1 and not has_others:
             parts.append("no other node may announce")
         return "; ".join(parts)
 
@@ -47,6 +52,7 @@ class Readiness(NamedTuple):
             "serving": [*self.serving],
             "notServing": [*self.failing],
             "backup": [*self.backups],
+            "inMaintenance": [*self.in_maintenance],
             "notKnown": {node: why for why, nodes in self.unchecked.items() for node in nodes},
         }
 
@@ -71,7 +77,7 @@ def readiness(
         places[candidate.pool, candidate.node].append(candidate)
     found: dict[PoolName, Readiness] = {}
     for (pool, node), roles in sorted(places.items()):
-        own = found.setdefault(pool, Readiness([], [], {}, [], []))
+        own = found.setdefault(pool, Readiness([], [], {}, [], [], []))
         if any(each.is_failing for each in roles):
             own.failing.append(node)
             own.interfaces.extend(
@@ -79,6 +85,8 @@ def readiness(
             )
         elif any(each.is_backup for each in roles):
             own.backups.append(node)
+        elif decisions.view.maintenance_of(node):
+            own.in_maintenance.append(node)
         elif ProbeOutcome.PASSING not in probes[node, pool]:
             why = max(probes[node, pool], default="") or _why_unprobed(decisions, node)
             own.unchecked.setdefault(why, []).append(node)

@@ -25,6 +25,8 @@ class Announcement:
     """Where the Service is announced, as in "by node-1 on eth0"; empty if no node was seen to."""
     nodes: tuple[NodeName, ...] = ()
     problem: Finding | None = None
+    remark: Finding | None = None
+    """What needs attention, but affects no client in this case."""
     is_ruled_out: bool = False
     """Whether no node may announce by this protocol; that may be intended if the other works."""
     causes: tuple[Cause, ...] = ()

@@ -12,6 +12,7 @@ from ferrolb.decisions.failover import settle
 from ferrolb.diagnostics.explain.catalogue import Finding, of_layer2
 from ferrolb.diagnostics.explain.finding import Announcement
 from ferrolb.diagnostics.explain.layer2 import Layer2
+from ferrolb.diagnostics.explain.remarks import is_remark
 from ferrolb.diagnostics.report import Cause, Severity, name_some
 
 if TYPE_CHECKING:
@@ -47,7 +48,9 @@ def examine_layer2(
         if announcement.problem
     ]
     name, problem = min(
-        problems, key=lambda pair: pair[1].severity is not Severity.ERROR, default=("", None)
+        problems,
+        key=lambda pair: (pair[1].severity is not Severity.ERROR, is_remark(pair[1])),
+        default=("", None),
     )
     if problem and [announcement.problem for announcement in announcements] != [problem] * len(
         announcements
@@ -58,6 +61,7 @@ def examine_layer2(
         summary=f"by {name_some(nodes)}" if nodes else "",
         nodes=nodes,
         problem=problem,
+        remark=next(filter(None, (announcement.remark for announcement in announcements)), None),
         causes=tuple(
             Cause(name, announcement.summary or "not announced")
             for name, announcement in zip(names, announcements, strict=True)

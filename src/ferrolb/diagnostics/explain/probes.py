@@ -138,7 +138,8 @@ class ProbeReports:
 def probers(decisions: Decisions) -> set[NodeName]:
     """Return the nodes whose reports on probes are current, and say something about the others."""
     gaps = decisions.gaps
-    return decisions.facts.keys() - gaps.silent - gaps.without_api - cut_off_nodes(decisions).keys()
+    unreliable = gaps.silent.union(gaps.without_api, gaps.outdated, cut_off_nodes(decisions))
+    return decisions.facts.keys() - unreliable
 
 
 def _without(lane: LaneFacts, ips: Collection[str]) -> LaneFacts:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.diagnostics.explain.catalogue import of_failover
 from ferrolb.diagnostics.explain.gossip import cut_off_nodes, silent_nodes
+from ferrolb.diagnostics.report import name_some
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,7 +32,10 @@ def endpoints_on_silent_nodes(decisions: Decisions) -> Iterator[Finding]:
         else:
             some, every = of_failover.ENDPOINT_ON_CUT_OFF_NODE, of_failover.ALL_ON_CUT_OFF_NODE
         keys = sorted(service.key for service in services)
-        yield (some if may_answer else every)(service=keys, nodes=names)
+        silent = f"the silent node{'s' if names[1:] else ''} {name_some(names)}"
+        which = "which are" if names[1:] else "which is"
+        entry = some if may_answer else every
+        yield entry(service=keys, nodes=names, silent=silent, which=which)
 
 
 def stranded_services(decisions: Decisions) -> Iterator[tuple[Service, frozenset[NodeName]]]:

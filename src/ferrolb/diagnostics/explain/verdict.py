@@ -11,6 +11,7 @@ from ferrolb.diagnostics.explain.catalogue import of_nodes, of_requests, of_serv
 from ferrolb.diagnostics.explain.checks.check import is_ignored
 from ferrolb.diagnostics.explain.clients import is_proven, shuts_out
 from ferrolb.diagnostics.report import Severity
+from ferrolb.diagnostics.snapshot import NEW_S
 from ferrolb.model import Port
 
 if TYPE_CHECKING:
@@ -22,9 +23,6 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.explain.service import Diagnosis
     from ferrolb.diagnostics.snapshot import Snapshot
     from ferrolb.model import Service
-
-NEW_S: Final = 30.0
-"""The age up to which a Service that is not served counts as starting, and not as faulty."""
 
 _ON_THE_WAY: Final = (
     of_services.NOT_ASSIGNED_YET.code,
@@ -70,6 +68,8 @@ class Verdict:
     health: Health
     cause: Finding | None
     """The worst problem, or else the strongest doubt that is not ignored."""
+    remark: Finding | None
+    """What needs attention in a Service without a `cause`, unless it is ignored."""
     doubt: Finding | None
     """The strongest doubt, unless it is failing; an ignored one only if there is no other."""
     opening: str
@@ -101,9 +101,16 @@ def judge(
         health = Health.IN_DOUBT if cause or failed else Health.NO_FAULT
     opening = found.opening
     if found.nodes:  # otherwise the finding itself says that it is not served
-        opening = f"{found.service.key} is {health.label}: it has {found.address_list}, but"
+        state = "announced" if health is Health.NO_FAULT else health.label
+        opening = f"{found.service.key} is {state}: it has {found.address_list}, but"
+    remarks = (
+        each
+        for each in found.remarks
+        if each.severity is not Severity.OK and not is_ignored(each, ignore)
+    )
+    remark = next(remarks, None) if health is Health.NO_FAULT else None
     doubt = None if health is Health.FAILING else next(iter(heeded or doubts), None)
-    return Verdict(health=health, cause=cause, doubt=doubt, opening=opening)
+    return Verdict(health=health, cause=cause, remark=remark, doubt=doubt, opening=opening)
 
 
 def is_starting(snapshot: Snapshot, found: Diagnosis) -> bool:

@@ -14,10 +14,11 @@ from ferrolb.diagnostics.rows.pools import (
     pool_names,
     pool_row,
 )
-from ferrolb.diagnostics.rows.services import ServiceRow, service_rows
+from ferrolb.diagnostics.rows.services import NOT_EXAMINED, ServiceRow, pool_of, service_rows
 from ferrolb.diagnostics.rows.sessions import SessionRow, session_rows
 
 __all__ = [
+    "NOT_EXAMINED",
     "NodeRow",
     "PoolRow",
     "ServiceRow",
@@ -28,6 +29,7 @@ __all__ = [
     "node_row",
     "pool_answer",
     "pool_names",
+    "pool_of",
     "pool_row",
     "service_rows",
     "services_by_node",

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 _ANNOUNCED: Final = "announced"
 """The state of a healthy Service; not "works", as no list connects to it."""
 
+NOT_EXAMINED: Final = "not examined"
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ServiceRow:
@@ -33,6 +35,8 @@ class ServiceRow:
     """Unknown if the Service was not examined: in a large cluster, only the suspects are."""
     cause: Finding | None
     """The worst problem or doubt."""
+    is_unexamined: bool
+    """Whether the state is only what the speakers report. Its `why` then says so."""
 
     def as_json(self) -> JsonObject:
         """Return the item of `ferrolb get services`."""
@@ -45,7 +49,7 @@ class ServiceRow:
             "nodes": [*self.nodes],
             "state": self.state,
             "code": str(self.cause.code) if self.cause else "",
-            "why": self.cause.text if self.cause else "",
+            "why": self.cause.text if self.cause else NOT_EXAMINED if self.is_unexamined else "",
         }
 
 
@@ -75,15 +79,16 @@ def _row(verdicts: Verdicts, service: Service) -> ServiceRow:
         key=key,
         addresses=tuple(map(str, service.addresses_in_status)),
         ports=tuple(map(str, service.ports)),
-        pool="" if state is None else _pool_of(counts.examination.decisions, service),
+        pool="" if state is None else pool_of(counts.examination.decisions, service),
         nodes=tuple(sorted(counts.announcers(key), key=natural)) if state is State.SERVED else (),
         state=text,
         severity=verdict.health.tone if verdict else Severity.UNKNOWN,
         cause=verdict.cause if verdict else None,
+        is_unexamined=state is not None and verdict is None,
     )
 
 
-def _pool_of(decisions: Decisions, service: Service) -> str:
+def pool_of(decisions: Decisions, service: Service) -> str:
     """Return the pool of the addresses; the controller's note if it is invalid or unreadable."""
     ips = addresses_of(service)
     return (decisions.view.pool_of(service, ips) or service.allocated_from or "") if ips else ""

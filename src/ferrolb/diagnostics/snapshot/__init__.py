@@ -23,13 +23,26 @@ from ferrolb.diagnostics.snapshot.installation import (
     program_of,
     read_program_pod,
 )
+from ferrolb.diagnostics.snapshot.log_lines import error_in
 from ferrolb.diagnostics.snapshot.marks import read_mark
 from ferrolb.diagnostics.snapshot.release import Change, Release, read_release, release_of_image
 from ferrolb.diagnostics.snapshot.starting import StatusChange, changes_at_start, losses_at_start
+from ferrolb.diagnostics.snapshot.writes import (
+    MOVE_S,
+    MOVING_KINDS,
+    NEW_S,
+    STATUS_KINDS,
+    Writes,
+    service_of_status,
+)
 
 __all__ = [
     "DEFAULT_NAMESPACE",
+    "MOVE_S",
+    "MOVING_KINDS",
+    "NEW_S",
     "NODE_LOST",
+    "STATUS_KINDS",
     "Backend",
     "Backends",
     "Change",
@@ -39,7 +52,9 @@ __all__ = [
     "Snapshot",
     "StatusChange",
     "Webhook",
+    "Writes",
     "changes_at_start",
+    "error_in",
     "find_installation",
     "is_ferrolb",
     "is_of_gateway",
@@ -51,4 +66,5 @@ __all__ = [
     "read_release",
     "read_targets",
     "release_of_image",
+    "service_of_status",
 ]

@@ -7,6 +7,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ferrolb.diagnostics.snapshot.installation import Installation
+from ferrolb.diagnostics.snapshot.writes import Writes
 from ferrolb.model import AddressCondition, text_at
 
 if TYPE_CHECKING:
@@ -101,6 +102,7 @@ class Snapshot:
     """By kind, why it could not be read: `you may not list nodes`."""
     undefined: frozenset[str] = frozenset()
     """Kinds that the API server does not have."""
+    writes: Writes = field(default_factory=Writes, compare=False)
     api_server: str = ""
     """The URL of the API server that the snapshot was read from; empty for saved files."""
     now: datetime | None = None

@@ -26,12 +26,11 @@ from tests.unit.diagnostics.explain.saved_objects import (
 )
 
 import ferrolb.diagnostics.explain
-from ferrolb.diagnostics.collect.last_errors import error_in
 from ferrolb.diagnostics.explain import CATALOGUE, Connection, catalogue
 from ferrolb.diagnostics.explain.catalogue.entry import ByHand, ForNodes, Harmless, Look, Offer, Run
 from ferrolb.diagnostics.explain.clients import about_clients
 from ferrolb.diagnostics.report import Severity
-from ferrolb.diagnostics.snapshot import Decisions, Snapshot
+from ferrolb.diagnostics.snapshot import Decisions, Snapshot, error_in
 from ferrolb.model import Service, ServiceKey
 
 pytestmark = pytest.mark.rule("ASK-1")

@@ -7,6 +7,11 @@ from tests.unit.diagnostics.explain.saved_objects import OURS, facts
 DEAD_N2 = facts("n1", unreached=[{"node": "n2", "wasMember": True}])
 
 
+def status_for(words):
+    """A node's fault is only a remark for a Service whose clients it does not affect."""
+    return int("default/web" not in words)
+
+
 def report(node, lack, *nodes, **fields):
     return facts(node, gossip={"port": 7946, f"nodesWithout{lack.title()}": nodes}, **fields)
 
@@ -15,7 +20,7 @@ def report(node, lack, *nodes, **fields):
 @pytest.mark.parametrize(("blocked", "working"), [("TCP", "UDP"), ("UDP", "TCP")])
 def test_the_blocked_protocol_is_named(run, words, blocked, working):
     output = run([*OURS, report("n2", blocked, "n1")], *words)
-    assert output.status == 1
+    assert output.status == status_for(words)
     assert f"7946 is open for {working} and not for {blocked} between n1 and n2" in text_of(output)
 
 
@@ -35,7 +40,8 @@ def test_one_firewall_is_told_from_many(run, of_n2, where):
 @pytest.mark.parametrize("words", COMMANDS)
 def test_a_speaker_without_the_api_server_is_named(run, words):
     output = run([*OURS, report("n2", "API", "n1")], *words)
-    assert (output.status, "on n1 cannot reach the API server" in text_of(output)) == (1, True)
+    assert output.status == status_for(words)
+    assert "on n1 cannot reach the API server" in text_of(output)
 
 
 def test_of_two_that_name_each_other_the_later_is_right(run):

@@ -12,7 +12,7 @@ from tests.support.checking import ask
 
 from ferrolb.decisions.announce.routes import decide_routes
 from ferrolb.diagnostics.collect import SnapshotReader, open_saved, read_everything
-from ferrolb.diagnostics.explain import Examination, ServiceCounts, diagnose
+from ferrolb.diagnostics.explain import MAX_EXPLAINED, Examination, ServiceCounts, diagnose
 from ferrolb.diagnostics.explain.trial import Trial
 
 
@@ -93,3 +93,19 @@ def test_a_service_among_others_gets_the_diagnosis_that_it_gets_alone(saved, see
     assert len(counts.diagnoses) == 24
     for found in counts.diagnoses.values():
         assert said(found) == said(diagnose(Examination(decisions), found.service))
+
+
+def test_a_list_examines_the_chosen_services_and_names_what_it_has_not(saved):
+    objects = cluster(3, MAX_EXPLAINED + 1)
+    [broken] = (
+        obj
+        for obj in objects
+        if obj["metadata"]["name"] == "service-000004" and obj["kind"] == "Service"
+    )
+    broken["spec"]["loadBalancerSourceRanges"] = ["10.0.0.1"]
+    source = f"--from={saved(objects)}"
+    [chosen] = json.loads(ask("get", "svc", "service-000004", "-ojson", source).text)["items"]
+    assert chosen["state"] == "in doubt"
+    whole = json.loads(ask("get", "svc", "-ojson", source).text)
+    assert {item["why"] for item in whole["items"]} == {"not examined"}
+    assert whole["unknown"][-1].startswith("whether 301 Services work")

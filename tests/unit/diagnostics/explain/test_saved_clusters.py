@@ -251,7 +251,9 @@ def test_first_line_names_the_cause(ask, code, cause, changes):
     text, data = ask("default/web", *changes), ask("default/web -ojson", *changes)
     assert cause in text.first
     assert text.do
-    assert (text.status, data.status, json.loads(data.text)["code"]) == (1, 1, code)
+    status = int(not text.first.startswith("default/web is announced:"))
+    assert (text.status, data.status, json.loads(data.text)["code"]) == (status, status, code)
+    assert status or code in {"annotationIgnored", "bfdDown", "noGracefulRestart", "poolInvalid"}
 
 
 @pytest.mark.parametrize(

@@ -27,6 +27,7 @@ PEER_SELECTS_NONE = NO_PEER.variant(_SELECTORS, *of_nodes.ADD_ALL_NODES)
 PEER_UNUSED = NO_PEER.variant(
     "its nodeSelectors match no node with a speaker",
     ByHand("correct the nodeSelectors"),
+    severity=Severity.WARNING,
     concerns=(Kind.PEER,),
 )
 PEER_NOT_NAMED = NO_PEER.variant(

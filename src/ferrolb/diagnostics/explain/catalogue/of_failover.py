@@ -12,7 +12,7 @@ ENDPOINT_ON_SILENT_NODE = Entry(
     Severity.ERROR,
     (Kind.SERVICE,),
     (
-        "a ready endpoint of {service:some} is on the silent node {nodes:some}: new connections "
+        "a ready endpoint of {service:some} is on {silent}: new connections "
         "that are sent there fail, until Kubernetes marks the Node as not ready, about 50 s after "
         "it stopped responding"
     ),
@@ -27,15 +27,14 @@ ENDPOINT_ON_SILENT_NODE = Entry(
 )
 ALL_ON_SILENT_NODE = replace(
     ENDPOINT_ON_SILENT_NODE.variant(
-        "all ready Pods of {service:some} are on the silent node {nodes:some}, so clients get no "
-        "answer",
+        "all ready Pods of {service:some} are on {silent}, so clients get no answer",
         ENDPOINT_ON_SILENT_NODE.do[0],
         "to survive the loss of a node, run Pods on several nodes",
     ),
     is_fatal=True,
 )
 ENDPOINT_ON_CUT_OFF_NODE = ENDPOINT_ON_SILENT_NODE.variant(
-    "a ready endpoint of {service:some} is on {nodes:some}, which is cut off: new connections that "
+    "a ready endpoint of {service:some} is on {nodes:some}, {which} cut off: new connections that "
     "other nodes send there fail",
     "repair the network of {nodes:some}, or drain it: its Pods stay ready while it reaches the API "
     "server",
@@ -43,7 +42,7 @@ ENDPOINT_ON_CUT_OFF_NODE = ENDPOINT_ON_SILENT_NODE.variant(
 ALL_ON_CUT_OFF_NODE = replace(
     ENDPOINT_ON_CUT_OFF_NODE,
     text=(
-        "all ready Pods of {service:some} are on {nodes:some}, which is cut off, so clients get no "
+        "all ready Pods of {service:some} are on {nodes:some}, {which} cut off, so clients get no "
         "answer"
     ),
     is_fatal=True,

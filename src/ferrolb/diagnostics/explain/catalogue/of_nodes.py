@@ -201,6 +201,15 @@ FIRST_ATTEMPT = NOT_ANNOUNCED_YET.variant(
     wants_logs=False,
 )
 
+MOVING = Entry(
+    "moving",
+    Severity.OK,
+    (Kind.NODE,),
+    "it is just moving to {node:some}",
+    meaning="The address is moving to another node. After 8 s, this becomes `notAnnouncedYet`.",
+)
+SPEAKER_JUST_ENDED = MOVING.variant("the speaker on {node} has just ended, and others take over")
+
 CONNECTIONS_NOT_KEPT = Entry(
     "connectionsNotKept",
     Severity.WARNING,

@@ -16,9 +16,20 @@ from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.checks.cluster import CLUSTER, STRICT_ARP
 from ferrolb.diagnostics.explain.checks.failover import FAILOVER
 from ferrolb.diagnostics.explain.checks.fields import FIELDS
-from ferrolb.diagnostics.explain.checks.health import ANNOUNCERS, HEALTH, LEADER, POOL_USAGE
+from ferrolb.diagnostics.explain.checks.health import (
+    ANNOUNCERS,
+    HEALTH,
+    LEADER,
+    POOL_USAGE,
+    UNUSED_PEERS,
+)
 from ferrolb.diagnostics.explain.checks.leftovers import LEFTOVERS
-from ferrolb.diagnostics.explain.checks.network import ECHO, NETWORK, POSSIBLE_RP_FILTER
+from ferrolb.diagnostics.explain.checks.network import (
+    ECHO,
+    NETWORK,
+    NODE_ADDRESSES,
+    POSSIBLE_RP_FILTER,
+)
 from ferrolb.diagnostics.explain.checks.replies import REPLY_PATH, REPLY_RULES
 from ferrolb.diagnostics.explain.checks.spread import SPREAD
 from ferrolb.diagnostics.explain.configuration import broken_rules, configuration_remarks
@@ -57,6 +68,8 @@ STATUS: Final = (
     STRICT_ARP,
     REPLY_RULES,
     ECHO,
+    NODE_ADDRESSES,
+    UNUSED_PEERS,
     SERVED_CLASSES,
     FIELDS,
 )

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KIND, POOL_KIND
 from ferrolb.diagnostics.explain import kubectl, segment
-from ferrolb.diagnostics.explain.catalogue import Finding, of_layer2, of_pools
+from ferrolb.diagnostics.explain.catalogue import Finding, Kind, of_layer2, of_pools
 from ferrolb.diagnostics.explain.checks.check import Check, may_use_layer2
 from ferrolb.diagnostics.explain.configuration import (
     is_advertised,
@@ -20,7 +20,7 @@ from ferrolb.diagnostics.explain.configuration import (
 )
 from ferrolb.diagnostics.explain.finding import on_nodes
 from ferrolb.diagnostics.report import Severity
-from ferrolb.model import BadAddress, SubnetAddress, broadcast_addresses, parse_address
+from ferrolb.model import BadAddress, PoolName, SubnetAddress, broadcast_addresses, parse_address
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -251,13 +251,24 @@ def _node_addresses(decisions: Decisions) -> Iterator[Finding]:
     found: dict[str, list[str]] = {}
     for node, addresses in sorted(snapshot.node_addresses.items()):
         for ip in addresses:
-            if not isinstance(ip, BadAddress) and (pool := decisions.view.index.pool_of((ip,))):
+            if isinstance(ip, BadAddress) or not (pool := decisions.view.index.pool_of((ip,))):
+                continue
+            if not decisions.view.pools.pools[pool].rules.excludes(ip):
                 found.setdefault(pool, []).append(f"{ip} of {node}")
     for name, nodes in found.items():
         yield of_pools.NODE_IN_POOL(
             pool=name, addresses=nodes, ref=kubectl.own_ref(snapshot, POOL_KIND, name)
         )
     yield from _api_address(decisions)
+
+
+def _stray_node_addresses(decisions: Decisions) -> Iterator[Finding]:
+    """Leave out the pools that have only nodes' addresses: those are meant to be assigned."""
+    own = {ip for addresses in decisions.snapshot.node_addresses.values() for ip in addresses}
+    for found in _node_addresses(decisions):
+        prefixes = decisions.view.pools.pools[PoolName(found.names(Kind.POOL)[0])].prefixes
+        if any(ip not in own for prefix in prefixes for ip in prefix):
+            yield found
 
 
 def _api_address(decisions: Decisions) -> Iterator[Finding]:
@@ -325,6 +336,9 @@ POSSIBLE_RP_FILTER: Final = _per_node_check("possible rp_filter", _Node.possible
 Only `ferrolb explain` shows it, because such an interface is usually just unused.
 """
 
+NODE_ADDRESSES: Final = Check(
+    "stray node addresses", _stray_node_addresses, (POOL_KIND, "Node"), needs_installation=True
+)
 ECHO: Final = Check("ICMP echo", _echo, ("Node",), needs_facts=True)
 
 NETWORK: Final = (

@@ -56,6 +56,12 @@ class MoveFeed:
         self._failures: dict[str, str] = {}
         self._problem = ""
         self._moves: Moves | None = None
+        self._hastened = asyncio.Event()
+
+    def hasten(self) -> None:
+        """End the pauses between attempts: the API server is back."""
+        self._hastened.set()
+        self._hastened = asyncio.Event()
 
     def moves(self) -> Moves:
         """Return the moves of addresses between nodes that the logs have shown so far."""
@@ -83,9 +89,17 @@ class MoveFeed:
                     if is_read:
                         await source.changed.wait()
                     failures = 0 if is_read and lost == source.lost_watches else failures + 1
-                    await asyncio.sleep(_RETRY.delay_s(failures + 1, half_to_full))
+                    failures = min(failures, await self._pause(failures + 1))
         finally:
             await source.close()
+
+    async def _pause(self, attempts: int) -> int:
+        """Wait before the next attempt. Return `attempts`, or 0 if the wait was cut short."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_RETRY.delay_s(attempts, half_to_full)):
+                await self._hastened.wait()
+                return 0
+        return attempts
 
     async def _read_pods(self, source: LiveSource, group: asyncio.TaskGroup) -> bool:
         try:
@@ -126,7 +140,7 @@ class MoveFeed:
             if is_final:
                 return
             attempts = attempts + 1 if log.last == last else 1
-            await asyncio.sleep(_RETRY.delay_s(attempts, half_to_full))
+            attempts = await self._pause(attempts)
 
     async def _stream(self, pod: ProgramPod, log: Log) -> None:
         params = {"follow": "true"}

@@ -160,6 +160,8 @@ class _Timeline:
     def __init__(self, entries: Sequence[Entry]) -> None:
         self.changes: list[Change] = []
         self._witnesses = PeerObservations(entries)
+        self._readdressed: dict[str, tuple[str, str]] = {}
+        """By Service, the nodes before and after a change of its address."""
         self._announced: dict[str, dict[str, Change]] = {}  # on layer 2, by Service and address
         self._routes: dict[str, dict[str, Change]] = defaultdict(dict)  # by node and Service
         self._speakers: dict[str, Change] = {}
@@ -296,7 +298,7 @@ class _Timeline:
         last = own.get(first) or (None if is_part else next(reversed(own.values()), None))
         if record.reason == "notOwner":  # without the API, it gave way to an unknown speaker
             return
-        source = record.source or ("" if last is None else last.target)
+        source = self._source_of(change, last)
         record = msgspec.structs.replace(record, source=source)
         code, why = layer2_cause(record, None if last is None else last.record)
         if code == "noAdvertisement" and not source and record.pool in self._routed:
@@ -320,6 +322,18 @@ class _Timeline:
         self.changes.append(
             replace(change, what=f"{change.what} ({first})") if own.keys() - {first} else change
         )
+
+    def _source_of(self, change: Change, last: Change | None) -> str:
+        """Return the node that has had the address before; "" if the Service has had another."""
+        record = change.record
+        if last is None:
+            return record.source
+        if last.addresses and change.addresses and set(last.addresses).isdisjoint(change.addresses):
+            self._readdressed[change.service] = record.source, record.target
+            return ""
+        if self._readdressed.pop(change.service, None) == (record.source, record.target):
+            return ""  # the other node's record of the same change
+        return record.source or last.target
 
     def _partition(self, silent: str, change: Change) -> Partition | None:
         return self._witnesses.partition(silent, change.record.by, change.at)

@@ -6,9 +6,11 @@ from collections import Counter
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from ferrolb.decisions.assign import address_request_of
 from ferrolb.decisions.config import PEER_KIND
 from ferrolb.diagnostics.explain import (
     Health,
+    Kind,
     ServiceCounts,
     State,
     Verdicts,
@@ -17,6 +19,7 @@ from ferrolb.diagnostics.explain import (
     cluster_status,
     current_findings,
     readiness,
+    silent_nodes,
     stand_ins,
 )
 from ferrolb.diagnostics.report import Answer, Severity
@@ -39,7 +42,7 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.rows import ServiceRow, SessionRow
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.diagnostics.ui.usage_bars import UsageBar
-    from ferrolb.model import NodeName, PoolName, RequestedAddress
+    from ferrolb.model import NodeName, PoolName, RequestedAddress, Service
 
 
 class Overview:
@@ -51,6 +54,7 @@ class Overview:
         self._verdicts = Verdicts(self.service_counts)
         self.status = cluster_status(decisions, service_counts=self.service_counts)
         self.failover = readiness(decisions)
+        self._findings = current_findings(self._verdicts)
         self.problems = [
             Answer(
                 # a remark gets no green mark
@@ -59,13 +63,25 @@ class Overview:
                 verdict=as_sentence(finding),
                 do=finding.do,
             )
-            for finding in current_findings(self._verdicts)
+            for finding in self._findings
         ]
         self._rows = service_rows(self._verdicts)
-        self.services = {key: _entry_of(row) for key, row in self._rows.items()}
+        services = decisions.snapshot.services
+        self.services = {key: _entry_of(row, services[key]) for key, row in self._rows.items()}
 
     @property
     def headline(self) -> str:
+        """`summary`, or the worst finding if it is a lost node, or an error beside good news."""
+        first = next(iter(self._findings), None)
+        if first is None or first.severity is not Severity.ERROR:
+            return self.summary
+        is_loss = not silent_nodes(self.decisions).isdisjoint(first.names(Kind.NODE))
+        if is_loss or self._verdicts.are_faultless:
+            return as_sentence(first).removesuffix(".")
+        return self.summary
+
+    @property
+    def summary(self) -> str:
         """A sentence that says how many Services are announced, and how many of them are amiss."""
         counts = self._verdicts.of_announced()
         amiss = [health for health in (Health.FAILING, Health.IN_DOUBT) if counts[health]]
@@ -184,7 +200,9 @@ class Overview:
         ]
 
 
-def _entry_of(row: ServiceRow) -> Entry:
+def _entry_of(row: ServiceRow, service: Service) -> Entry:
+    is_granted = row.addresses and row.cause is None
+    requested = () if is_granted else map(str, address_request_of(service).ips)
     ports = (word for port in row.ports for word in port_words(port))
     return Entry(
         "service",
@@ -193,7 +211,9 @@ def _entry_of(row: ServiceRow) -> Entry:
         row.state,
         row.addresses,
         row.nodes,
-        words_of(str(row.key), row.key.name, *row.addresses, *row.nodes, row.pool, *ports),
+        words_of(
+            str(row.key), row.key.name, *row.addresses, *row.nodes, row.pool, *ports, *requested
+        ),
         pool=row.pool,
         ports=row.ports,
         address_key=_address_key(row.addresses),

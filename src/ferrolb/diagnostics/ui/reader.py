@@ -96,7 +96,7 @@ class Reader:
         namespace = self._origin.lb_namespace
         moved = asyncio.Event()
         feed = MoveFeed(client, lb_namespace=namespace, changed=moved.set)
-        read = partial(self._read, client)
+        read = partial(self._read, client, feed)
         async with aclosing(follow_answers(client, read, lb_namespace=namespace)) as readings:
             self._show(await anext(readings))
             ready()
@@ -110,12 +110,14 @@ class Reader:
                 for task in tasks:
                     task.cancel()
 
-    async def _read(self, client: ApiClient, reader: SnapshotReader) -> Overview:
+    async def _read(self, client: ApiClient, feed: MoveFeed, reader: SnapshotReader) -> Overview:
         loop = asyncio.get_running_loop()
         began = loop.time()
         timer = loop.call_later(self._took_s + _LATE_S, self._report_late)
         try:
             await ApiSource(client).read(SERVICES, _PROBE)
+            if self._update.failure:
+                feed.hasten()
             overview = Overview(await read_everything(reader))
         finally:
             timer.cancel()

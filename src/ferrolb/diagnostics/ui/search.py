@@ -20,6 +20,19 @@ _PASTED: Final = re.compile(r"(?:[a-z]+://)?(?:\[(.+)\](?::\d*)?|([\d.]+):\d*|([
 _PORT: Final = re.compile(r"(?:\]|\.\d+):(\d+)")
 """The port after an address."""
 
+_OF_KIND: Final = re.compile(r"(\w+)/(.+)")
+"""An object as kubectl writes it, if the first part is one of the `_KINDS`."""
+
+_KINDS: Final = {
+    **dict.fromkeys(("service", "services", "svc"), "service"),
+    **dict.fromkeys(("node", "nodes"), "node"),
+    **dict.fromkeys(("pool", "pools", "ipaddresspool", "ipaddresspools"), "pool"),
+    **dict.fromkeys(("peer", "peers", "bgppeer", "bgppeers"), "peer"),
+}
+
+_DNS_NAME: Final = re.compile(r"([a-z][\w-]*)\.([\w-]+)(?:\.svc(?:\..*)?)?")
+"""A Service as the cluster's DNS calls it: its name, then its namespace."""
+
 _PADDING: Final = re.compile(r"(?<=:)0+(?=[\da-f])")
 """Leading zeros in a part of an IPv6 address."""
 
@@ -42,12 +55,29 @@ def matching(entries: Iterable[Entry], text: str) -> list[Entry]:
     found = list(entries)
     address = _address_in(text)
     if address and (port := _PORT.search(text)):
-        found = [entry for entry in found if address in entry.addresses]
+        found = [entry for entry in found if f" {address} " in entry.words]
         # of the Services that share the address; another port may be the mistake in question
         return [entry for entry in found if f" {port[1]} " in entry.words] or found
     for word in set(_PADDING.sub("", address or text.lower()).split()):
-        found = [entry for entry in found if word in entry.words]
+        found = _having(found, word)
     return found
+
+
+def _having(entries: list[Entry], word: str) -> list[Entry]:
+    """Return the entries that contain a word, or that it names in another way."""
+    if word[0] == ":" and word[1:].isdigit():
+        return [entry for entry in entries if word in entry.words or f" {word[1:]} " in entry.words]
+    if (typed := _OF_KIND.fullmatch(word)) and (kind := _KINDS.get(typed[1])):
+        return [
+            entry
+            for entry in entries
+            if word in entry.words or (entry.kind == kind and typed[2] in entry.words)
+        ]
+    if dns := _DNS_NAME.fullmatch(word):
+        key = f" {dns[2]}/{dns[1]} "
+        return [entry for entry in entries if word in entry.words or key in entry.words]
+    states = {state for state in {entry.state for entry in entries} if word in state.split()}
+    return [entry for entry in entries if word in entry.words or entry.state in states]
 
 
 def words_of(*texts: str) -> str:

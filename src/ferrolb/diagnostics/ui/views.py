@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
@@ -50,6 +51,8 @@ _POOLS: Final = 20
 """The number of pools on one page, so that the browser's work does not grow with the cluster."""
 
 _FULLEST_POOLS_SHOWN: Final = 3
+
+_ABOUT_CONNECT: Final = re.compile(r"; --connect tries [^.]*|--connect cannot try [^.]*\. ")
 
 
 @dataclass(frozen=True)
@@ -121,7 +124,7 @@ class Views:
         """The page of one Service: its diagnosis, and the moves of its addresses between nodes."""
         namespace, _, name = question.name.partition("/")
         key = ServiceKey(namespace, name)
-        answer = self._adapt(explain_service(self._examination, key))
+        answer = _for_page(self._adapt(explain_service(self._examination, key)))
         return {
             "answer": answer,
             "way": way_of(answer, self._decisions.snapshot),
@@ -139,7 +142,7 @@ class Views:
             return {"answer": answer, "way": (), "entries": (), "changes": ()}
         keys = users_of(self._decisions, ip)
         unread = None if keys else self._read_failure_answer(POOL_KIND)
-        answer = unread or self._adapt(explain_address(self._examination, ip))
+        answer = unread or _for_page(self._adapt(explain_address(self._examination, ip)))
         return {
             "answer": answer,
             "way": way_of(answer, self._decisions.snapshot),
@@ -247,6 +250,11 @@ class Views:
         unread = self._decisions.snapshot.unread
         why = "; ".join(unread[kind] for kind in kinds if kind in unread)
         return _unknown_answer(f"The answer is not known: {why}.") if why else None
+
+
+def _for_page(answer: Answer) -> Answer:
+    """Return an answer without the footer's hint at a flag, which the page does not have."""
+    return replace(answer, footer=_ABOUT_CONNECT.sub("", answer.footer))
 
 
 def _unknown_answer(sentence: str) -> Answer:

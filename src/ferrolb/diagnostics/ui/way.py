@@ -22,6 +22,14 @@ _RESULTS: Final = {
     Severity.UNKNOWN: "not known",
 }
 
+_UNTESTED: Final = {
+    Stage.ARRIVAL: (Severity.OK, "announced"),
+    Stage.NODE: (Severity.UNKNOWN, "not tested"),
+    Stage.POD: (Severity.OK, "ready"),
+    Stage.REPLY: (Severity.UNKNOWN, "not tested"),
+}
+"""What the objects say about a step of a Service without a fault, if no probe has passed it."""
+
 
 class Box(NamedTuple):
     """One step of the picture, after the client."""
@@ -29,11 +37,8 @@ class Box(NamedTuple):
     title: str
     caption: str
     tone: Severity
-
-    @property
-    def result(self) -> str:
-        """What was seen of the step, in words."""
-        return _RESULTS[self.tone]
+    result: str
+    """What was seen of the step, in words."""
 
 
 def way_of(answer: Answer, snapshot: Snapshot) -> list[Box]:
@@ -50,11 +55,16 @@ def way_of(answer: Answer, snapshot: Snapshot) -> list[Box]:
         tones[Stage.POD] = Severity.ERROR
         where = "none is ready"
     arrival = next((text_at(step, "step") for step in array_at(details, "steps")), "ARP or route")
+    is_sound = details["health"] == Health.NO_FAULT
+    seen = {
+        stage: _UNTESTED[stage] if is_sound and tone is Severity.UNKNOWN else (tone, _RESULTS[tone])
+        for stage, tone in tones.items()
+    }
     return [
-        Box(arrival[0].upper() + arrival[1:], name_some(addresses), tones[Stage.ARRIVAL]),
-        Box("Node", name_some(map(text_at, array_at(details, "nodes"))), tones[Stage.NODE]),
-        Box("Pods", where, tones[Stage.POD]),
-        Box("Reply", "back to the client", tones[Stage.REPLY]),
+        Box(arrival[0].upper() + arrival[1:], name_some(addresses), *seen[Stage.ARRIVAL]),
+        Box("Node", name_some(map(text_at, array_at(details, "nodes"))), *seen[Stage.NODE]),
+        Box("Pods", where, *seen[Stage.POD]),
+        Box("Reply", "back to the client", *seen[Stage.REPLY]),
     ]
 
 
@@ -66,7 +76,7 @@ def _tones(answer: Answer) -> dict[Stage, Severity]:
         arrival = Severity.ERROR if is_failing else Severity.UNKNOWN
         return dict.fromkeys(Stage, Severity.UNKNOWN) | {Stage.ARRIVAL: arrival}
     tones = dict(zip(Stage, (_TONES[text_at(step, "result")] for step in steps), strict=True))
-    if Severity.ERROR in tones.values():
+    if Severity.ERROR in tones.values() or answer.details["health"] == Health.NO_FAULT:
         return tones
     suspects = suspected_stages(answer.code)
     unproven = {stage for stage in suspects if tones[stage] is Severity.UNKNOWN}

@@ -1,0 +1,38 @@
+"""`ferrolb status` and `ferrolb get services` raise no false alarm in a week, and miss no fault."""
+
+import pytest
+from tests.support.repetitions import amount
+from tests.support.weeks import answers, parse_story
+from tests.support.weeks.outcome import Fault
+
+from ferrolb.speaker.members.component import OtherSpeakers
+
+CLUSTER = (
+    "week metal n1 n2 n3; app a l2 Cluster 10.0.0.10 n2 n3; app b bgp Local 10.7.0.1 n1 n2; day; "
+)
+DAYS = {
+    "maintenance": "at 0 maintenance a for 3",
+    "cable": "at 0 cable a for 10",
+    "update": "at 0 update a for 3",
+    "reboot": "at 0 reboot n1 for 6",
+}
+
+
+@pytest.mark.parametrize("day", DAYS.values(), ids=list(DAYS))
+def test_ordinary_day_passes(day):
+    assert answers.faults_of(parse_story(CLUSTER + day)) == {}
+
+
+@pytest.mark.parametrize("seed", range(amount(1, long=100)))
+def test_generated_week_passes(seed):
+    assert answers.faults_of(answers.story_at(seed)) == {}
+
+
+def test_judge_finds_a_late_alarm(monkeypatch):
+    monkeypatch.setattr(OtherSpeakers, "silent_nodes", lambda _: set())
+    assert Fault.GREEN_HEADLINE in answers.faults_of(parse_story(CLUSTER + DAYS["cable"]))
+
+
+def test_judge_finds_a_false_alarm(monkeypatch):
+    monkeypatch.setattr("ferrolb.diagnostics.explain.remarks._HARMLESS", ())
+    assert Fault.BLAMED_SERVICE in answers.faults_of(parse_story(CLUSTER + DAYS["update"]))

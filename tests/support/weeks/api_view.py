@@ -1,0 +1,100 @@
+"""The memory API server as the commands would see a real one: with times, and the Pods' states."""
+
+from datetime import timedelta
+
+from msgspec.json import decode, encode
+from tests.fakes.memory_api import merge
+from tests.fakes.memory_platform import _EPOCH
+from tests.support.weeks.machines import Trouble
+
+from ferrolb.platform import clock
+
+_INSTALLED = f"{_EPOCH - timedelta(hours=1):%Y-%m-%dT%H:%M:%SZ}"
+"""When the objects were created that exist before the programs start."""
+
+
+class ApiView:
+    """Has the methods of `ApiClient` that the commands use. The programs see none of this."""
+
+    server = "memory"
+
+    def __init__(self, world):
+        self._world = world
+        self._server = server = world.cluster.server
+        self._created = {}
+        self._written = {}
+        """By uid, then by subresource."""
+        self._pods = dict.fromkeys(world.machines, _pod_status(is_running=True, is_ready=True))
+        self.settings = server.settings
+        self.stream_lines = server.stream_lines
+        server.stores_events = True
+        self._put, server.put = server.put, self._put_with_time
+
+    @property
+    def server_time(self):
+        return (_EPOCH + timedelta(seconds=clock.now())).replace(microsecond=0)
+
+    def _now(self):
+        return f"{self.server_time:%Y-%m-%dT%H:%M:%SZ}"
+
+    def _put_with_time(self, plural, obj):
+        meta = obj["metadata"]
+        old = self._server.objects[plural].get((meta.get("namespace", ""), meta.get("name")))
+        stored = self._put(plural, obj)
+        uid = decode(stored)["metadata"]["uid"]
+        if old is None:
+            self._created[uid] = self._now()
+        is_status = old is not None and old.get("status") != obj.get("status")
+        self._written.setdefault(uid, {})["status" if is_status else ""] = self._now()
+        return stored
+
+    def follow_kubelets(self):
+        """Note what each kubelet has last reported of its speaker; return whether that is news."""
+        before = dict(self._pods)
+        cluster = self._world.cluster
+        for name, machine in self._world.machines.items():
+            node = cluster.get(f"Node {name}")
+            if node and node["status"]["conditions"][0]["status"] == "Unknown":
+                self._pods[name] = _pod_status(is_running=True, is_ready=False)
+            elif not (machine.is_silent or machine.has(Trouble.NO_KUBELET)):
+                is_running = name in cluster.tasks
+                self._pods[name] = _pod_status(is_running=is_running, is_ready=machine.is_working)
+        changed = [name for name in self._pods if self._pods[name] != before[name]]
+        for pod in filter(None, (cluster.get(f"Pod {name}") for name in changed)):
+            self._written.setdefault(pod["metadata"]["uid"], {})["status"] = self._now()
+        return bool(changed)
+
+    async def get(self, path):
+        return encode(self._completed(path.split("/")[-2], decode(await self._server.get(path))))
+
+    async def list_page(self, path, options=None):
+        page = decode(await self._server.list_page(path, options))
+        items = [self._completed(path.rpartition("/")[2], one) for one in page["items"]]
+        return encode(page | {"items": items})
+
+    def _completed(self, plural, obj):
+        meta = obj["metadata"]
+        created = meta["creationTimestamp"] = self._created.get(meta["uid"], _INSTALLED)
+        written = self._written.get(meta["uid"], {})
+        meta["managedFields"] = [{"subresource": part, "time": written[part]} for part in written]
+        last = max(written.values(), default=created)
+        if plural == "events":
+            return obj | {"firstTimestamp": created, "lastTimestamp": last}
+        if plural == "leases":
+            return merge(obj, {"spec": {"renewTime": last}})
+        if plural == "pods" and meta["name"] in self._pods:
+            container = {"name": "speaker", "image": "ferrolb", "args": ["--ml-bindaddr=$(POD_IP)"]}
+            status = self._pods[meta["name"]]
+            return merge(obj, {"spec": {"containers": [container]}, "status": status})
+        return obj
+
+
+def _pod_status(*, is_running, is_ready):
+    state = {"running": {}} if is_running else {"waiting": {"reason": "ContainerCreating"}}
+    return {
+        "containerStatuses": [{"name": "speaker", "state": state}],
+        "conditions": [
+            {"type": "ContainersReady", "status": str(is_running)},
+            {"type": "Ready", "status": str(is_ready)},
+        ],
+    }

@@ -37,7 +37,7 @@ def test_a_needless_move_is_shown_for_an_hour(monkeypatch, silent_s, has_reboote
                 watches=SimpleNamespace(nodes={}),
             ),
             SimpleNamespace(address_of={"n1": GOSSIP}.get),
-            SimpleNamespace(failover_s_of={"n1": 0.3}.get),
+            SimpleNamespace(liveness=SimpleNamespace(failover_s_of={"n1": 0.3}.get)),
         )
         async with in_background(moves.run()):
             moves.on_taken("n1", ip_address("10.0.0.1"), silent_since=began)

@@ -308,15 +308,13 @@ def test_services_without_ports_keep_the_sharing_key():
     assert (w.ips("c"), w.ips("d")) == ([], ["10.0.0.1"])
 
 
-def test_shared_address_comes_before_the_first_free_one_only_if_it_is_first():
+def test_shared_address_comes_before_a_free_one():
     a = allocator(make_pool("p", "10.0.0.0/30"))
     a.assign(claim("a", sharing="k"), ips("10.0.0.2"))
-    assert given(a.allocate(claim("b", sharing="k", ports=[443]))) == ["10.0.0.0"]
-    a.assign(claim("x"), ips("10.0.0.1"))
-    a.assign(claim("c", sharing="other"), ips("10.0.0.3"))
+    assert given(a.allocate(claim("b", sharing="k", ports=[443]))) == ["10.0.0.2"]
+    assert given(a.allocate(claim("c", sharing="k", ports=[443]))) == ["10.0.0.0"]
     assert given(a.allocate(claim("d", sharing="k", ports=[81]))) == ["10.0.0.0"]
-    assert given(a.allocate(claim("e", sharing="k", ports=[443]))) == ["10.0.0.2"]
-    assert given(a.allocate(claim("f", sharing="other", ports=[443]))) == ["10.0.0.3"]
+    assert given(a.allocate(claim("e", sharing="other", ports=[82]))) == ["10.0.0.1"]
 
 
 def test_allocating_again_gives_the_same():

@@ -1,5 +1,7 @@
 """`serviceAllocation` pins pools to namespaces and labels, with priorities."""
 
+from functools import partial
+
 import pytest
 from tests.support.builders import make_pool, make_selector, make_service
 from tests.support.world import World
@@ -25,14 +27,15 @@ def give(w: World, count: int, **service) -> list[str]:
 
 
 @pytest.mark.rule("S-40")
-def test_pools_of_the_namespace_by_priority_then_unpinned():
+@pytest.mark.parametrize(("overflows", "then"), [(False, ""), (True, "a-unpinned")])
+def test_pools_of_the_namespace_by_priority_then_unpinned(overflows, then):
     w = World().set_pools(
         make_pool("a-unpinned", "10.0.0.0/31"),
-        make_pool("b-last", "10.1.0.0/31", namespaces=["team"]),
-        make_pool("c-11", "10.2.0.0/31", namespaces=["team"], priority=11),
-        make_pool("d-10", "10.3.0.0/31", namespaces=["team"], priority=10),
+        make_pool("b-last", "10.1.0.0/31", namespaces=["team"], overflows=overflows),
+        make_pool("c-11", "10.2.0.0/31", namespaces=["team"], priority=11, overflows=overflows),
+        make_pool("d-10", "10.3.0.0/31", namespaces=["team"], priority=10, overflows=overflows),
     )
-    order = ["d-10"] * 2 + ["c-11"] * 2 + ["b-last"] * 2 + ["a-unpinned"] * 2 + [""]
+    order = ["d-10"] * 2 + ["c-11"] * 2 + ["b-last"] * 2 + [then] * 2 + [""]
     assert give(w, 9, namespace="team") == order
 
 
@@ -138,10 +141,11 @@ def test_explicit_request_for_a_pool_pinned_elsewhere_is_refused(name, labels, c
 @pytest.mark.rule("S-45")
 def test_namespace_that_stops_matching_costs_the_address():
     free = make_pool("free", "10.0.0.0/24")
-    w = World().set_pools(make_pool("pinned", "10.1.0.0/24", namespaces=["team"]), free)
+    pinned = partial(make_pool, "pinned", "10.1.0.0/24", overflows=True)
+    w = World().set_pools(pinned(namespaces=["team"]), free)
     w.apply(make_service("team/svc"), make_service("kept"))
     assert w.ips("team/svc") == ["10.1.0.0"]
-    w.forget_history().set_pools(make_pool("pinned", "10.1.0.0/24", namespaces=[]), free)
+    w.forget_history().set_pools(pinned(namespaces=[]), free)
     assert (w.ips("team/svc"), w.events) == (["10.1.0.0"], [])
     w.wait_out_delay()
     assert w.ips("team/svc") == ["10.0.0.1"]
@@ -157,7 +161,7 @@ def test_namespace_that_stops_matching_costs_the_address():
 @pytest.mark.rule("S-45")
 def test_label_change_on_the_service_costs_the_address():
     w = World().set_pools(
-        make_pool("pinned", "10.1.0.0/24", selectors=[APP_X]),
+        make_pool("pinned", "10.1.0.0/24", selectors=[APP_X], overflows=True),
         make_pool("free", "10.0.0.0/24"),
     )
     w.apply(make_service(labels={"app": "x"}))

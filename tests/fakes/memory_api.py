@@ -132,7 +132,7 @@ class MemoryApi:
             return b"{}"
         return self.put(plural, merge(body, {"metadata": {"namespace": namespace}}))
 
-    async def update(self, path, body):
+    async def update(self, path, body, **_):
         self.writes[_parse(path)[0]] += 1
         return self.put(self._find(path, body)[0], body)
 

@@ -53,7 +53,7 @@ class Server(MemoryApi):
             raise AlreadyExistsError(path, code=409)
         return await super().create(path, body)
 
-    async def patch(self, path, body, *, content_type=None, params=None):
+    async def patch(self, path, body, *, content_type=None, params=None, **_):
         if "/events/" in path:
             self.events.append(self._event_lines[path.rpartition("/")[2]])
             if self.stores_events:
@@ -170,7 +170,7 @@ class Client:
             return encode({"status": {"allowed": is_allowed}})
         return await self._server.create(path, body)
 
-    async def update(self, path, body):
+    async def update(self, path, body, **_):
         self._admit("PUT", path)
         return await self._server.update(path, body)
 

@@ -32,6 +32,7 @@ from ferrolb.platform.kube import connect, decode_service, service_from
 SEQUENCES = int(os.environ.get("FERROLB_SEQUENCES", "0"))
 EDITS = 16
 REQUESTED_FIRST = "of two Services that can no longer share, the edited one leaves"
+OF_OWN_POOLS = ("10.2.0.1", "10.2.0.2", "10.3.0.1")
 ORDER = "Services that need an address at the same time are served in any order"
 
 
@@ -115,9 +116,12 @@ class Sequence:
             return Rule.LOCAL_JOINS.words
         if edited in differing and not theirs[edited] and self.has_displaced(edited, ours):
             return REQUESTED_FIRST
+        if any(self.has_overflowed(name, theirs[name]) for name in differing):
+            return Rule.OWN_POOL.words
         results = self.results_without_memory(ours, theirs)
         if theirs not in results:
-            return None
+            is_joined = any(self.has_joined(name, ours, theirs) for name in differing)
+            return Rule.SHARES_FIRST.words if is_joined else None
         if ours in results:
             return ORDER
         if any(self.has_avoided(name, ours[name], theirs[name]) for name in differing):
@@ -126,6 +130,20 @@ class Sequence:
             not self.before.get(name) and self.is_own(name, ours[name]) for name in differing
         )
         return Rule.RECREATED.words if is_back else None
+
+    def has_overflowed(self, name, theirs):
+        """Return whether MetalLB has given a pool for everybody to a Service with its own."""
+        wish, team = self.wishes[name], self.metallb.pools["team"]["spec"]["serviceAllocation"]
+        is_selected = wish.tier == "edge" or make_key(name).namespace in team["namespaces"]
+        was_selected = any(name in self.users[ip] for ip in OF_OWN_POOLS)
+        is_new = theirs.startswith("10.1.") and theirs != self.before.get(name)
+        return is_new and not wish.request and (is_selected or was_selected)
+
+    def has_joined(self, name, ours, theirs):
+        """Return whether a Service shares an address where MetalLB has taken a lower, free one."""
+        is_shared = any(ours[other] == ours[name] for other in ours.keys() - {name})
+        is_lower = "" < theirs[name] < ours[name] and theirs[name][:5] == ours[name][:5]
+        return is_shared and is_lower and not self.wishes[name].address
 
     def is_own(self, name, ip):
         return name in self.users[ip]

@@ -183,7 +183,9 @@ class Cluster(RuleBasedStateMachine):
         old = self.services.get(service.key)
         if old is not None:
             service = replace(
-                written(service, old.ingress, old.allocated_from), created=old.created
+                written(service, old.ingress, old.allocated_from),
+                created=old.created,
+                own_pool=old.own_pool,
             )
         self.services[service.key] = self.cache[service.key] = service
         self.queue.add(service.key)
@@ -260,13 +262,17 @@ class Cluster(RuleBasedStateMachine):
             self.later[key] = self.now + outcome.look_again_s
         self.terms[key] = claim_of(seen).terms
         self.wake(outcome.wake)
-        if not outcome.is_changed:
+        if not outcome.is_changed and outcome.own_pool == seen.own_pool:
             return
         if seen is not self.services[key] or fate == "lost":  # a conflict, or an outage
             self.cache[key] = self.services[key]
             self.queue.add(key)
             return
-        changed = written(seen, outcome.addresses, outcome.pool)
+        changed = replace(seen, own_pool=outcome.own_pool)
+        if not outcome.is_changed:
+            self.services[key] = self.cache[key] = changed
+            return
+        changed = written(changed, outcome.addresses, outcome.pool)
         self.check_write(seen, changed)
         self.services[key] = changed
         if fate == "unseen":

@@ -85,8 +85,15 @@ class Reference:
         return True
 
     def first(self, claim: Claim, pool: Pool, version: int) -> IPAddress | None:
-        ips = pool_addresses(pool, version)
-        return next((ip for ip in ips if self.fits(claim, ip)), None)
+        taken = {ip for key, (ips, _) in self.held.items() if key != claim.key for ip in ips}
+        fitting = [ip for ip in pool_addresses(pool, version) if self.fits(claim, ip)]
+        return min(fitting, key=lambda ip: ip not in taken, default=None)
+
+    def is_own(self, claim: Claim, pool: Pool) -> bool:
+        pin, versions = pool.allocation, {prefix.version for prefix in pool.prefixes}
+        lacking = set(claim.versions) - versions
+        may_start = not lacking or (claim.policy == PREFER and len(lacking) < len(claim.versions))
+        return bool(pin and (pin.namespaces or pin.service_selectors) and may_start)
 
     def of_pool(self, claim: Claim, pool: Pool) -> tuple[IPAddress, ...]:
         found = {4: self.first(claim, pool, 4), 6: self.first(claim, pool, 6)}
@@ -106,6 +113,8 @@ class Reference:
                     unpinned.append((0, name))
                 else:
                     pinned.append((pool.allocation.priority or 99, name))
+        if own := [one for one in pinned if self.is_own(claim, self.pools[one[1]])]:
+            pinned, unpinned = [one for one in pinned if one in own or one[0] < min(own)[0]], []
         for group in (sorted(pinned), sorted(unpinned)):
             if ips := self.of_pools(claim, [self.pools[name] for _, name in group]):
                 return ips

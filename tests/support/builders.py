@@ -15,6 +15,7 @@ from ferrolb.model import (
     Operator,
     Pool,
     PoolName,
+    PoolRules,
     PoolSet,
     Port,
     Requirement,
@@ -127,6 +128,7 @@ def make_pool(
     namespaces: Iterable[str] | None = None,
     selectors: Iterable[LabelSelector] = (),
     legacy: bool = False,
+    overflows: bool = False,
 ) -> Pool:
     """Make a pool of CIDRs and ranges ("10.0.0.0/24", "10.0.0.1-10.0.0.9").
 
@@ -149,6 +151,7 @@ def make_pool(
         if pinned
         else None,
         legacy=legacy,
+        rules=PoolRules(overflows=overflows),
     )
 
 

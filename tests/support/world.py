@@ -77,7 +77,7 @@ class World:
         old = self.services.get(service.key)
         if old is not None:
             service = written(service, old.ingress, old.allocated_from)
-            service = replace(service, created=old.created, uid=old.uid)
+            service = replace(service, created=old.created, uid=old.uid, own_pool=old.own_pool)
         self.services[service.key] = service
         self.queue |= {service.key} | (self.engine.set_uses(service) & self.services.keys())
 
@@ -161,6 +161,7 @@ class World:
         if is_lost:
             self.queue.add(key)
             return outcome
+        self.services[key] = replace(self.services[key], own_pool=outcome.own_pool)
         if outcome.is_changed:
             self.writes.append(key)
             changed = written(self.services[key], outcome.addresses, outcome.pool)

@@ -9,9 +9,9 @@ from types import CodeType
 FAULTS = {
     "controller": {
         "the highest priority number wins": (
-            "decisions.ipam.pools:_rank",
-            "False, priority",
-            "False, -priority",
+            "decisions.ipam.pools:precedence",
+            "0, pool.allocation.priority",
+            "0, -pool.allocation.priority",
         ),
         "autoAssign is ignored": (
             "decisions.ipam.choice:why_skipped",

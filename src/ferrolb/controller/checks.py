@@ -5,7 +5,7 @@ the engine considers free.
 
 A server that vanishes without closing its connection is given up only after 16 to 24 s, but from
 10 s on, requests take a new connection and can reach a restored server. So a silent connection
-stops writes too. HTTP/1.1 has no pings, and therefore lacks this protection.
+stops writes too. HTTP/1.1 has no pings; there, only a write without an answer shows the silence.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from ferrolb.platform.kube import ConflictError
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ferrolb.platform.kube import ApiClient, Cache
+    from ferrolb.platform.kube import ApiClient, Cache, Follower
 
 
 class Checks:
@@ -36,10 +36,24 @@ class Checks:
         self._on_checked = on_checked
         self._checked = asyncio.Event()
         self._checked.set()
+        self._needs_list = asyncio.Event()
         self.losses = 0
         """How often the connection to the API server was lost."""
         for cache in caches:
             cache.subscribe_to_checks(self._update)
+
+    def on_unanswered(self) -> None:
+        """Count a write without an answer as a lost connection, unless the watches have done so."""
+        if any(cache.is_checked for cache in self._caches):
+            self._needs_list.set()
+            self._update()
+
+    async def run(self, follower: Follower) -> None:
+        """List again after each write without an answer, until cancelled."""
+        while await self._needs_list.wait():
+            await follower.list_again(self._caches)
+            self._needs_list.clear()
+            self._update()
 
     async def wait(self) -> None:
         """Wait until the caches are relisted after a lost API connection; else return at once."""
@@ -60,7 +74,8 @@ class Checks:
             raise ConflictError("this was decided from watches that are silent", code=409)
 
     def _update(self) -> None:
-        is_checked = all(cache.is_checked for cache in self._caches)
+        is_listed = not self._needs_list.is_set()
+        is_checked = is_listed and all(cache.is_checked for cache in self._caches)
         if is_checked == self._checked.is_set():
             return
         if is_checked:

@@ -53,7 +53,7 @@ def load_reports(watches: Watches, engine: Engine) -> None:
     engine.adopt_choices(
         ServiceKey(obj.metadata.namespace, obj.metadata.name)
         for obj in watches.services.values()
-        if obj.last_addresses and (obj.metadata.creationTimestamp or "") >= since
+        if (obj.last_addresses or obj.condition) and (obj.metadata.creationTimestamp or "") >= since
     )
     for state in watches.speaker_states.values():
         for ip, mac in read_used_addresses(state.content).items():

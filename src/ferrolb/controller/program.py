@@ -207,7 +207,7 @@ class _Controller:
             if not self._is_prepared:
                 await self._prepare_namespace(lasting)
                 self._is_prepared = True
-            assigner.stand_by(group)
+            assigner.stand_by(group, follower)
             await leadership.on_listed()
             term = await leadership.wait_for_term()
             if term is not listed_in:  # a watch may be behind what the last leader saw and wrote

@@ -14,6 +14,7 @@ from ferrolb.decisions.config import (
     Issue,
     freed_condition,
     own_annotations,
+    parse_freed,
     read_freed,
     remarks_of,
     rule_path,
@@ -23,6 +24,7 @@ from ferrolb.platform import clock
 from ferrolb.platform.kube import allocated_from, contents, service_from
 
 if TYPE_CHECKING:
+    from ferrolb.controller.leader_election import Term
     from ferrolb.controller.watches import Watches
     from ferrolb.decisions.assign import Engine, RuleViolation
     from ferrolb.decisions.config import Condition
@@ -39,10 +41,9 @@ class RuleReports:
     def __init__(self, watches: Watches, engine: Engine) -> None:
         self._watches = watches
         self._engine = engine
-        self._is_leading = self._is_state_late = False
+        self._term: Term | None = None
+        self._is_state_late = False
         self._reservations = 0
-        # the object is deleted with the Pod of the leader, which is just when it is needed
-        self._deleted_state: Json = None
         self._violations: tuple[RuleViolation, ...] = ()
         self._changes = 0
         self._saved_at = self._compared_at = -inf
@@ -62,22 +63,26 @@ class RuleReports:
     async def wait(self) -> None:
         """Wait until the controller's ConfigurationState is read, if a pool delays address reuse.
 
-        The previous leader has stored the recently freed addresses there. Without such a pool, they
-        are loaded whenever the object arrives: it must not hold up all assignments.
+        Without a Lease, only that object has the recently freed addresses. Without such a pool,
+        they are loaded whenever it arrives: it must not hold up all assignments.
         """
         if any(
             PoolRule.REUSE_AFTER in own_annotations(pool) for pool in contents(self._watches.pools)
         ):
             await self._watches.own_state.synced.wait()
 
-    def lead(self) -> None:
+    def lead(self, term: Term) -> None:
         """On becoming leader, tell the allocator which addresses the previous leader freed.
 
         Call this before assigning anything, or they could be reused too early.
         """
-        self._is_leading = True
+        self._term = term
         self._is_state_late = not self._watches.own_state.synced.is_set()
-        for state in (self._deleted_state, *contents(self._watches.own_state)):
+        now = clock.now()
+        self._engine.restore_freed(
+            parse_freed(term.freed, wall=datetime.now(UTC), now=now), now=now
+        )
+        for state in contents(self._watches.own_state):
             self._load(state)
 
     def _load(self, state: Json) -> None:
@@ -124,12 +129,13 @@ class RuleReports:
             self._changes, self._saved_at = history.changes, now
         history.expire(now)
         freed = history.freed()
-        return [freed_condition(freed, wall=datetime.now(UTC), now=now)] if freed else []
+        conditions = [freed_condition(freed, wall=datetime.now(UTC), now=now)] if freed else []
+        if self._term is not None:
+            self._term.freed = "".join(condition.message for condition in conditions)
+        return conditions
 
     def _on_state(self, change: Change[RawObject]) -> None:
-        if change.new is None and change.old is not None:
-            self._deleted_state = change.old.content
-        elif change.new is not None and self._is_state_late:
+        if change.new is not None and self._is_state_late:
             self._is_state_late = False
             self._load(change.new.content)
 
@@ -139,7 +145,7 @@ class RuleReports:
         Their reuse must be delayed even if the leader dies before it has stored them.
         """
         old, new = change.old, change.new
-        if self._is_leading or old is None or not allocated_from(old):
+        if self._term is not None or old is None or not allocated_from(old):
             return
         if new is not None and new.ingress == old.ingress:
             return

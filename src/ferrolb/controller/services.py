@@ -7,15 +7,18 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
+from ferrolb.controller.refused_writes import RefusedWrites
 from ferrolb.controller.status_conflicts import StatusConflicts
 from ferrolb.decisions.assign import MESSAGE_LIMIT_BYTES, decide_condition
 from ferrolb.model import Reason, ServiceKey
 from ferrolb.platform import clock
 from ferrolb.platform.kube import (
+    ApiError,
     NotFoundError,
     Origin,
     RequeueAfter,
     condition_from,
+    own_pool_from,
     service_from,
     subject_of,
 )
@@ -66,6 +69,7 @@ class ServiceReconciler:
         self._metrics = metrics
         self._signals = signals
         self._conflicts = StatusConflicts(writer, recorder)
+        self._refusals = RefusedWrites(engine, recorder)
         self._log = get_logger(controller="ServiceReconciler")
         self._pending: set[ServiceKey] = set()
         # outcomes whose status write has not been confirmed, and whose events are therefore unsent
@@ -117,12 +121,13 @@ class ServiceReconciler:
         self._unconfirmed.pop(service_key, None)
         self._record(service, outcome)
         self._record_events(obj, outcome, unconfirmed)
-        if condition != shown and not outcome.is_changed:
+        if (condition, outcome.own_pool) != (shown, service.own_pool) and not outcome.is_changed:
             # after the events, which report the refusal even if the status cannot be written
             admitted = await self._conflicts.admit(obj, outcome)
             if isinstance(admitted, RequeueAfter):
                 return _earlier_requeue(admitted, outcome.look_again_s)
             await self._write(obj, outcome, condition)
+        self._refusals.end(service_key)
         return _earlier_requeue(self._conflicts.rest(service_key), outcome.look_again_s)
 
     def _forget(self, key: ServiceKey) -> None:
@@ -132,6 +137,7 @@ class ServiceReconciler:
         self._recorder.forget("Service", *key)
         self._unconfirmed.pop(key, None)
         self._conflicts.forget(key)
+        self._refusals.end(key)
         self._count_pending(key, is_pending=False)
         self._log.debug("service deleted", _event="serviceDeleted", service=str(key))
 
@@ -143,12 +149,20 @@ class ServiceReconciler:
             async with self._guard(obj, outcome):
                 if outcome.is_changed:
                     written = await self._writer.write_service(
-                        obj, outcome.addresses, outcome.pool, condition=condition
+                        obj,
+                        outcome.addresses,
+                        outcome.pool,
+                        condition=condition,
+                        own_pool=outcome.own_pool,
                     )
                 else:
-                    written = await self._writer.write_condition(obj, condition)
+                    written = await self._writer.write_conditions(obj, condition, outcome.own_pool)
         except NotFoundError:
             return  # it was deleted since; the watch says so, and the pass over that releases
+        except ApiError as error:
+            self._signals.wake(self._refusals.on_error(obj, service_from(obj), error))
+            self._signals.pools_touched(self._engine.pools_touched())
+            raise
         finally:
             seen = self._writing.pop(outcome.key)
         if seen not in ("", written.metadata.resourceVersion):
@@ -216,7 +230,8 @@ def _may_use_addresses(obj: ServiceObject) -> bool:
     """
     spec = obj.spec
     is_using = spec is not None and (spec.externalIPs or (spec.loadBalancerClass and obj.ingress))
-    return bool(is_using or obj.requested_addresses or (obj.last_addresses and not obj.ingress))
+    may_return = not obj.ingress and (obj.last_addresses or own_pool_from(obj))
+    return bool(is_using or obj.requested_addresses or may_return)
 
 
 def _earlier_requeue(again: RequeueAfter | None, delay_s: float | None) -> RequeueAfter | None:

@@ -17,6 +17,7 @@ from ferrolb.platform.kube import (
     WrittenField,
     allocated_from,
     condition_from,
+    own_pool_from,
     service_from,
     subject_of,
 )
@@ -180,7 +181,7 @@ def _need(obj: ServiceObject, outcome: Outcome) -> Need:
 
 
 def _written_fields(obj: ServiceObject) -> object:
-    return (obj.ingress, allocated_from(obj), condition_from(obj))
+    return (obj.ingress, allocated_from(obj), condition_from(obj), own_pool_from(obj))
 
 
 def _user_fields_hash(obj: ServiceObject) -> int:

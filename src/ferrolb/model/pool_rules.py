@@ -25,6 +25,7 @@ class PoolRule(StrEnum):
     EXTERNAL_IPS = "ferrolb.io/external-ips"
     ANNOUNCE_CLASSES = "ferrolb.io/announce-classes"
     RESERVE = "ferrolb.io/reserve"
+    OVERFLOW = "ferrolb.io/overflow"
 
 
 _BANS: Final = frozenset(
@@ -62,6 +63,8 @@ class PoolRules:
     max_per_namespace: int | None = None
     """Most distinct addresses of each IP family for one namespace; None for no limit."""
     is_retired: bool = False
+    overflows: bool = False
+    """Whether the Services that the pool selects may fall back on the pools for everybody."""
     classes: frozenset[str] | None = None
     """The loadBalancerClasses that may use the pool, "" for Services without one; None: all."""
     takes_external_ips: bool = False

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from ferrolb.model.address import IPAddress, RequestedAddress
-    from ferrolb.model.names import ServiceKey
+    from ferrolb.model.names import PoolName, ServiceKey
 
 _STABLE_PREFIX: Final = "metallb.io/"
 _LEGACY_PREFIX: Final = "metallb.universe.tf/"
@@ -42,6 +42,9 @@ LAST_ADDRESSES_ANNOTATION: Final = "ferrolb.io/last-addresses"
 
 ADDRESS_ASSIGNED: Final = "ferrolb.io/addressAssigned"
 """The type of the condition that says whether a Service has its address."""
+
+OWN_POOL: Final = "ferrolb.io/ownPool"
+"""The type of the condition that stores an `OwnPool`."""
 
 MAX_ADDRESS_COUNT: Final = 16
 """The most addresses of one IP family that a Service may have.
@@ -106,6 +109,16 @@ class Ingress:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class OwnPool:
+    """The pool that a Service has had addresses from, and waits for if it loses them."""
+
+    name: PoolName
+    is_named: bool
+    """Whether the Service names the pool, rather than the pool selecting the Service."""
+    ips: tuple[IPAddress, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Service:
     """A Kubernetes Service with parsed fields; an invalid IP address is kept as `BadAddress`."""
 
@@ -147,6 +160,8 @@ class Service:
     ports: tuple[Port, ...] = ()
     ingress: tuple[Ingress, ...] = ()
     """`status.loadBalancer.ingress`. We write IPv4 first, and within a family the oldest first."""
+    own_pool: OwnPool | None = None
+    """The condition `OWN_POOL`. Unlike an annotation, no manifest brings or removes it."""
     legacy_pool_mark: str = field(default="", compare=False)
     """`metallb.universe.tf/ip-allocated-from-pool`, which older releases wrote; may be stale."""
     unknown_annotations: tuple[str, ...] = ()
@@ -188,11 +203,7 @@ class Service:
     @property
     def last_addresses(self) -> tuple[IPAddress, ...]:
         """The readable addresses in `LAST_ADDRESSES_ANNOTATION`, which anybody may have edited."""
-        if not (text := self.annotations.get(LAST_ADDRESSES_ANNOTATION)):
-            return ()
-        items = text.split(",", 2 * MAX_ADDRESS_COUNT)[: 2 * MAX_ADDRESS_COUNT]
-        parsed = (parse_address(item.strip()) for item in items)
-        return tuple(dict.fromkeys(ip for ip in parsed if not isinstance(ip, BadAddress)))
+        return read_record(self.annotations.get(LAST_ADDRESSES_ANNOTATION, ""))
 
     @property
     def addresses_in_status(self) -> tuple[RequestedAddress, ...]:
@@ -207,3 +218,10 @@ class AddressCondition:
     is_assigned: bool
     reason: str
     message: str = field(compare=False)
+
+
+def read_record(text: str) -> tuple[IPAddress, ...]:
+    """Return the readable addresses in a list that the controller has stored on a Service."""
+    items = text.split(",", 2 * MAX_ADDRESS_COUNT)[: 2 * MAX_ADDRESS_COUNT] if text else ()
+    parsed = (parse_address(item.strip()) for item in items)
+    return tuple(dict.fromkeys(ip for ip in parsed if not isinstance(ip, BadAddress)))

@@ -1,64 +1,28 @@
 """Which pool and address a Service gets when pools and Services come, go and are restored."""
 
 import asyncio
-from contextlib import asynccontextmanager
 
 import pytest
 from tests.programs import asking
 from tests.programs.cluster import AT_ONCE_S, REPORT_S, bare, in_virtual_time
-from tests.programs.objects import annotated, assigned, joined, service, spec
-
-RECORD = "ferrolb.io/last-addresses"
-NAMED = "metallb.io/address-pool"
-GONE_S = 10
-PUBLIC = spec("IPAddressPool public", addresses=["10.1.0.0/29", "fd01::/125"])
-INTERNAL = spec("IPAddressPool internal", addresses=["10.2.0.0/29"], autoAssign=False)
-NO_INTERNAL = {"IPAddressPool internal": None}
-SHOP = spec(
-    "IPAddressPool shop", addresses=["10.3.0.0/31"], serviceAllocation={"namespaces": ["shop"]}
+from tests.programs.controller.tenants import (
+    DUAL,
+    GONE_S,
+    INTERNAL,
+    NAMED,
+    NO_INTERNAL,
+    PUBLIC,
+    RECORD,
+    SHOP,
+    balancer,
+    change,
+    controlled,
+    gone,
+    ips,
+    record,
+    restart,
 )
-DUAL = {"clusterIPs": ["10.96.0.1", "fd96::1"], "ipFamilyPolicy": "RequireDualStack"}
-
-
-def balancer(name, annotations=None, **fields):
-    made = service("x", **fields)["Service default/x"]
-    return {f"Service {name}": made | {"metadata": {"annotations": annotations or {}}}}
-
-
-def gone(*names):
-    return dict.fromkeys(f"Service {name}" for name in names)
-
-
-def ips(cluster, name):
-    status = cluster.get(f"Service {name}").get("status", {})
-    return ",".join(entry["ip"] for entry in status.get("loadBalancer", {}).get("ingress", ()))
-
-
-def record(cluster, name):
-    return cluster.get(f"Service {name}")["metadata"]["annotations"].get(RECORD)
-
-
-async def change(cluster, *patches, wait_s=AT_ONCE_S):
-    for patch in patches:
-        cluster.change(patch)
-        await asyncio.sleep(wait_s)
-
-
-async def restart(cluster):
-    await asyncio.sleep(REPORT_S)
-    await cluster.stop("c1")
-    cluster.start("c1")
-    await asyncio.sleep(REPORT_S)
-
-
-@asynccontextmanager
-async def controlled(*patches, forbidden=()):
-    async with bare((), {"Namespace shop": {}, "Pod c2": {}}, *patches) as cluster:
-        cluster["c1"].api.forbidden = set(forbidden)
-        cluster.start("c1")
-        await asyncio.sleep(REPORT_S)
-        yield cluster
-
+from tests.programs.objects import annotated, assigned, joined, spec
 
 DB = balancer("shop/db", {NAMED: "internal"})
 ON_THE_WAY = {
@@ -252,10 +216,75 @@ async def test_an_upgrade_writes_each_service_once_and_last_and_a_restart_none()
 
 
 @in_virtual_time
-async def test_a_record_that_a_tool_keeps_resetting_is_corrected_ever_more_seldom():
+async def test_a_record_that_a_tool_keeps_removing_is_restored_once():
     async with controlled(PUBLIC, balancer("blog/web")) as cluster:
         before = cluster.server.writes["services"]
-        await change(cluster, *[annotated("Service blog/web", RECORD, "10.1.0.5")] * 300)
-        assert cluster.server.writes["services"] - before < 10
-        await asyncio.sleep(60)
-        assert ips(cluster, "blog/web") == record(cluster, "blog/web") == "10.1.0.0"
+        await change(cluster, annotated("Service blog/web", RECORD, None))
+        assert record(cluster, "blog/web") == "10.1.0.0"
+        await change(cluster, *[annotated("Service blog/web", RECORD, None)] * 10, wait_s=2)
+        assert cluster.server.writes["services"] - before == 1
+        assert ips(cluster, "blog/web") == "10.1.0.0"
+
+
+@in_virtual_time
+async def test_a_record_that_is_seldom_removed_is_restored_each_time(monkeypatch):
+    monkeypatch.setattr("ferrolb.controller.last_addresses.CALM_S", 5)
+    async with controlled(PUBLIC, balancer("blog/web")) as cluster:
+        await change(cluster, *[annotated("Service blog/web", RECORD, None)] * 3, wait_s=6)
+        assert record(cluster, "blog/web") == "10.1.0.0"
+
+
+OWNED = {"f:metadata": {"f:annotations": {f"f:{RECORD}": {}}}}
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+
+
+@pytest.mark.parametrize(
+    ("metadata", "recorded"),
+    [
+        ({"managedFields": [{"manager": "helm", "fieldsV1": OWNED}]}, "10.1.0.0"),
+        ({"annotations": {LAST_APPLIED: f'{{"{RECORD}": "10.1.0.0"}}'}}, "10.1.0.0"),
+        ({"managedFields": [{"manager": "ferrolb", "fieldsV1": OWNED}, {}]}, "10.1.0.1"),
+    ],
+    ids=["server-side", "client-side", "ours"],
+)
+@in_virtual_time
+async def test_a_record_from_a_manifest_stays(metadata, recorded):
+    copy = balancer("shop/web", {RECORD: "10.1.0.0"})
+    async with controlled(PUBLIC, balancer("blog/web")) as cluster:
+        await change(cluster, joined(copy, {"Service shop/web": {"metadata": metadata}}))
+        await restart(cluster)
+        assert (ips(cluster, "shop/web"), record(cluster, "shop/web")) == ("10.1.0.1", recorded)
+
+
+KEY = {"metallb.io/allow-shared-ip": "web"}
+
+
+@pytest.mark.rule("REQ-18")
+@in_virtual_time
+async def test_services_with_one_key_share_although_a_lower_address_is_free():
+    async with controlled(PUBLIC, balancer("shop/trial")) as cluster:
+        await change(cluster, gone("shop/trial"), wait_s=GONE_S)
+        smtp = balancer("shop/smtp", KEY, ports=[{"port": 25}])
+        await change(cluster, balancer("blog/web", KEY), smtp)
+        assert ips(cluster, "blog/web") == ips(cluster, "shop/smtp") == "10.1.0.1"
+
+
+@in_virtual_time
+async def test_a_service_that_is_recreated_with_a_key_joins_despite_its_record():
+    async with controlled(PUBLIC, balancer("shop/a"), balancer("shop/b", KEY)) as cluster:
+        again = balancer("shop/a", KEY | {RECORD: "10.1.0.0"}, ports=[{"port": 25}])
+        await change(cluster, gone("shop/a"), again)
+        assert ips(cluster, "shop/a") == ips(cluster, "shop/b") == "10.1.0.1"
+
+
+@pytest.mark.parametrize("forbidden", [(), ("leases",)], ids=["lease", "secret"])
+@in_virtual_time
+async def test_freed_addresses_outlast_the_controllers_pod(forbidden):
+    async with controlled(PUBLIC, balancer("shop/db"), forbidden=forbidden) as cluster:
+        await change(cluster, gone("shop/db"), wait_s=GONE_S)
+        await cluster.power_off("c1")
+        cluster.change({"ConfigurationState controller": None})
+        cluster["c2"].api.forbidden = set(forbidden)
+        cluster.start("c2")
+        await change(cluster, balancer("blog/db"), wait_s=30)
+        assert ips(cluster, "blog/db") == "10.1.0.1"

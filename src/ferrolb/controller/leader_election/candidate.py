@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.controller.leader_election.election import LeaderElection
@@ -20,6 +21,7 @@ from ferrolb.platform.kube import (
     ForbiddenError,
     InvalidError,
     NotFoundError,
+    is_outage,
 )
 from ferrolb.platform.telemetry import get_logger
 
@@ -181,9 +183,12 @@ class Candidate:
     def _renewal(self, term: Term) -> LeaseRecord | None:
         election = self._election
         in_flight = term.in_flight()
-        is_outdated = election.record is not None and election.record.in_flight != in_flight
+        record = election.record
+        is_outdated = record and (record.in_flight, record.freed) != (in_flight, term.freed)
         is_due = self._is_wanted or clock.now() >= election.next_deadline()
-        return election.renew(in_flight) if is_due or (is_outdated and self._is_on_demand) else None
+        if is_due or (is_outdated and self._is_on_demand):
+            return election.renew(in_flight, freed=term.freed)
+        return None
 
     async def _read(self) -> None:
         self._is_known = False
@@ -227,6 +232,8 @@ class Candidate:
             self.decided.set()
         elif type(error) is not type(self.error):
             self._log.warning("leader election failed", error=str(error) or "no answer in time")
+        if self.term is not None and (isinstance(error, TimeoutError) or is_outage(error)):
+            self.term.on_unanswered()
         self.error = error
 
     async def _release(self) -> None:
@@ -242,6 +249,6 @@ class Candidate:
                 if self.joined.is_set() and not self._is_known and self.error is None:
                     await self._read()  # the cancelled request may have acquired it
                 while record := election.release(None if term is None else term.in_flight()):
-                    await self._write(record)
+                    await self._write(record if term is None else replace(record, freed=term.freed))
         except (ApiError, TimeoutError) as error:
             self._log.warning("leadership not released", error=str(error) or "no answer in time")

@@ -46,6 +46,8 @@ class LeaseRecord:
     """Whether a standby has asked the idle leader to prove it is alive by renewing the Lease."""
     is_edited: bool = False
     """Whether the Lease was edited or restored from outside, so a leader may still be active."""
+    freed: str = ""
+    """The leaders' list of recently freed addresses. It is here to outlast their Pods."""
     version: str = ""
 
 
@@ -154,21 +156,21 @@ class LeaderElection:
         if now < self.next_deadline():
             return None
         if record is None:
-            return self._own_record(0, InFlight(waiting=True))
+            return self._own_record(0, InFlight(waiting=True), "")
         if self._must_challenge(record):
             return replace(record, is_challenged=True)
         # the predecessor's writes stay declared until they are fenced
         return self._own_record(
-            (record.term + 1) % _TERM_LIMIT, replace(record.in_flight, waiting=True)
+            (record.term + 1) % _TERM_LIMIT, replace(record.in_flight, waiting=True), record.freed
         )
 
-    def renew(self, in_flight: InFlight) -> LeaseRecord:
+    def renew(self, in_flight: InFlight, *, freed: str = "") -> LeaseRecord:
         """Return the Lease record that the leader must write to stay the leader.
 
         The record lists `in_flight`, the Services for which it may have unfinished writes.
         """
         self._declared.add(in_flight)
-        return self._own_record(self.term or 0, in_flight)
+        return self._own_record(self.term or 0, in_flight, freed)
 
     def release(self, in_flight: InFlight | None) -> LeaseRecord | None:
         """Stop leading; return the record that frees the Lease, or None if we do not hold it."""
@@ -189,7 +191,11 @@ class LeaderElection:
     def _must_challenge(self, record: LeaseRecord) -> bool:
         return self._is_on_demand and not (self._is_vacant or record.is_challenged)
 
-    def _own_record(self, term: int, in_flight: InFlight) -> LeaseRecord:
+    def _own_record(self, term: int, in_flight: InFlight, freed: str) -> LeaseRecord:
         return LeaseRecord(
-            holder=self._identity, term=term, duration_s=self._duration_s, in_flight=in_flight
+            holder=self._identity,
+            term=term,
+            duration_s=self._duration_s,
+            in_flight=in_flight,
+            freed=freed,
         )

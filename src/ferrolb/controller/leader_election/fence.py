@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.controller.leader_election.election import InFlight
 from ferrolb.model import is_served
 from ferrolb.platform.kube import (
-    BadRequestError,
+    ApiError,
     ForbiddenError,
-    InvalidError,
     NotFoundError,
     QueueDriver,
     allocated_from,
+    is_not_admitted,
 )
 from ferrolb.platform.telemetry import get_logger
 
@@ -48,8 +48,10 @@ async def fence_services(
         try:
             with suppress(NotFoundError):
                 services.put_written(await writer.write_fence(left[key], token))
-        except (BadRequestError, ForbiddenError, InvalidError) as error:
-            refused.append(str(error))  # a policy on one Service must not stop all others
+        except ApiError as error:
+            if not (is_not_admitted(error) or isinstance(error, ForbiddenError)):
+                raise
+            refused.append(str(error))  # a policy or webhook on one Service must not stop all
         del left[key]
         if not left:
             queue.stop()

@@ -55,6 +55,10 @@ class Term:
 
         None if no Lease existed before this controller became the leader.
         """
+        self.freed = election.record.freed if election and election.record else ""
+        """The list of freed addresses in the Lease; the next renewal stores a new value."""
+        self.on_unanswered: Callable[[], None] = lambda: None
+        """Is called when the API server fails to answer a request for the Lease."""
         self.ended = asyncio.Event()
         self._renewed = asyncio.Event()
         self._is_fenced = False

@@ -212,6 +212,17 @@ def pool_lost(pool: PoolName) -> EventNote:
     )
 
 
+def own_pool_lost(pool: PoolName, *, exists: bool) -> str:
+    """Return why a Service waits for the pool that has selected it, and the remedies."""
+    what, repair = ("no longer serves it", "correct that pool or the labels")
+    if not exists:
+        what, repair = ("is gone", "create that pool again")
+    return (
+        f"its own pool {quote_short(pool)} {what}, and it takes no address from a pool for "
+        f"everybody; {repair}, or name another pool in {Annotation.ADDRESS_POOL.stable}"
+    )
+
+
 def address_not_in_pool(ips: Sequence[IPAddress], pools: PoolSet, namespace: str) -> EventNote:
     """Return the warning that no pool contains the requested addresses.
 

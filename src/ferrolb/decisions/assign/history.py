@@ -1,20 +1,22 @@
-"""What Services have had: their addresses and named pools, and who gets those addresses back.
+"""What Services have had: their addresses and own pools, and who gets those addresses back.
 
 A Service does not get its last address back if it names another pool, or names none and that
 address's pool has `autoAssign: false`. Nor does it if only its annotation remembers the address and
-a pool of higher priority can serve it, or if it is recreated without the annotation and with
-another sharing key or request. `ferrolb plan` sees the annotations, but not this memory.
+a pool of higher priority can serve it, or if it is recreated with another sharing key or request.
+`ferrolb plan` sees the annotations and conditions, but not this memory.
 """
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.assign.manifest import manifest_of
 from ferrolb.decisions.assign.memory import Former
+from ferrolb.decisions.assign.own_pool import own_pool_of, own_pool_with
 from ferrolb.decisions.assign.returning import Returning
 from ferrolb.decisions.assign.reuse_delay import ReuseDelay
-from ferrolb.model import Annotation, PoolName
+from ferrolb.model import Annotation
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -22,7 +24,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.assign.manifest import Manifest
     from ferrolb.decisions.config import Freed
     from ferrolb.decisions.ipam import Allocator
-    from ferrolb.model import IPAddress, PoolSet, Service, ServiceKey
+    from ferrolb.model import IPAddress, OwnPool, PoolSet, Service, ServiceKey
 
 
 class History:
@@ -39,22 +41,25 @@ class History:
         self.reuse_delay = ReuseDelay(allocator)
         self.returning = Returning(allocator)
 
-    def note_holder(self, service: Service) -> None:
+    def note_holder(self, service: Service, pools: PoolSet) -> None:
         """Record a Service after its addresses were adopted or decided."""
         if held := self._allocator.allocations.get(service.key):
-            named = _named_pool(service)
-            own = named if named == held.pool else self.own_pool(service)
+            own = own_pool_with(service, held, pools, before=self.own_pool(service, pools))
             self.manifests[service.key] = manifest_of(service, held.ips, own_pool=own)
-        else:
+        elif not service.ingress:  # else it is about to lose its addresses
             self.manifests.pop(service.key, None)
 
-    def own_pool(self, service: Service) -> PoolName | None:
-        """Return the pool that a Service names, if it has ever had an address from it."""
-        named = _named_pool(service)
-        if named is None or named in (service.allocated_from, service.legacy_pool_mark):
-            return named
-        manifest = self.manifests.get(service.key) or self.former.manifest(service.key)
-        return named if manifest and manifest.own_pool == named else None
+    def own_pool(self, service: Service, pools: PoolSet) -> OwnPool | None:
+        """Return the pool that a Service has had addresses from, and would wait for."""
+        if manifest := self.manifests.get(service.key):
+            remembered = manifest.own_pool
+        elif (remembered := service.own_pool) is None:
+            former = self.former.manifest(service.key)
+            if former and former.own_pool:
+                # a new Service with other labels is meant for other pools
+                is_alike = former.uid == service.uid or former.has_same_pools(service, pools)
+                remembered = former.own_pool if is_alike or former.own_pool.is_named else None
+        return own_pool_of(service, pools, remembered=remembered)
 
     def note_last(self, key: ServiceKey, ips: tuple[IPAddress, ...]) -> None:
         """Remember the addresses of a Service that now has none."""
@@ -82,17 +87,21 @@ class History:
         The list of freed addresses has no manifests. It does not count for a Service with a sharing
         key, which may have been created again in order to join another.
         """
-        if service.ingress:
+        if service.ingress or self.former.has_changed(service, pools):
             return ()
         key = service.key
-        listed = self.returning.lost_by(key)
-        if listed and (
-            service.annotation(Annotation.ALLOW_SHARED_IP)
-            or self.former.has_changed(service, pools)
-        ):
-            listed = ()
+        is_sharer = service.annotation(Annotation.ALLOW_SHARED_IP)
+        listed = () if is_sharer else self.returning.lost_by(key)
         ips = dict.fromkeys((*listed, *service.last_addresses))
         return self._open_to(key, (ip for ip in ips if not self.reuse_delay.is_against(key, ip)))
+
+    def awaited_by(self, service: Service, pools: PoolSet) -> OwnPool | None:
+        """Return a Service's own pool, with those of its addresses that it may return to."""
+        own, former = self.own_pool(service, pools), self.former.manifest(service.key)
+        if own is None:
+            return None
+        is_same = former is None or former.has_same_request(service)
+        return replace(own, ips=self._open_to(service.key, own.ips) if is_same else ())
 
     def expire(self, now: float) -> None:
         """Forget the freed addresses whose time is over."""
@@ -118,7 +127,3 @@ class History:
 
     def _open_to(self, key: ServiceKey, ips: Iterable[IPAddress]) -> tuple[IPAddress, ...]:
         return tuple(ip for ip in ips if not self.returning.is_for_others(key, ip))
-
-
-def _named_pool(service: Service) -> PoolName | None:
-    return PoolName(service.annotation(Annotation.ADDRESS_POOL)) or None

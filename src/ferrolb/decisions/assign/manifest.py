@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ferrolb.decisions.ipam import Claim
-    from ferrolb.model import IPAddress, PoolName, PoolSet, Service
+    from ferrolb.model import IPAddress, OwnPool, PoolName, PoolSet, Service
 
 
 _MAX_LABELS: Final = 64
@@ -31,18 +31,22 @@ class Manifest(NamedTuple):
     load_balancer_class: str
     requested: tuple[IPAddress, ...] = ()
     """Those of its addresses that it asks for itself."""
-    own_pool: PoolName | None = None
-    """The pool that it names, if it has ever had an address from it."""
+    own_pool: OwnPool | None = None
+
+    def has_same_request(self, service: Service) -> bool:
+        """Return whether a Service has the same sharing key, and requests the same."""
+        return self.request_hash == _request_hash(service)
 
     def is_kept_by(self, service: Service, pools: PoolSet) -> bool:
         """Return whether a Service has the same sharing key, requests and matching pools.
 
         Both manifests are compared with today's pools, so a new pool or priority is no change.
         """
-        if self.request_hash != _request_hash(service):
-            return False
-        if service.annotation(Annotation.ADDRESS_POOL) in pools.pools:
-            return True
+        is_named = service.annotation(Annotation.ADDRESS_POOL) in pools.pools
+        return self.has_same_request(service) and (is_named or self.has_same_pools(service, pools))
+
+    def has_same_pools(self, service: Service, pools: PoolSet) -> bool:
+        """Return whether a Service's labels and class match the same pools."""
         claim = claim_of(service)
         labels = claim.labels if self.labels is None else self.labels
         before = replace(claim, labels=labels, load_balancer_class=self.load_balancer_class)
@@ -50,7 +54,7 @@ class Manifest(NamedTuple):
 
 
 def manifest_of(
-    service: Service, held: Sequence[IPAddress] = (), *, own_pool: PoolName | None = None
+    service: Service, held: Sequence[IPAddress] = (), *, own_pool: OwnPool | None = None
 ) -> Manifest:
     """Return what to remember of the manifest of a Service that holds these addresses."""
     named = address_request_of(service).ips or service.external_ips

@@ -9,7 +9,7 @@ from ferrolb.decisions.assign.request import addresses_in
 from ferrolb.model import PoolName, Verdict
 
 if TYPE_CHECKING:
-    from ferrolb.model import EventNote, IPAddress, Reason, Service, ServiceKey
+    from ferrolb.model import EventNote, IPAddress, OwnPool, Reason, Service, ServiceKey
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,6 +42,8 @@ class Outcome:
     verdict: Verdict
     wake: frozenset[ServiceKey]
     """Waiting Services to requeue, since they may get an address that this reconciliation freed."""
+    own_pool: OwnPool | None = None
+    """What the Service's condition `OWN_POOL` shall say, whether or not `is_changed`."""
     reported: tuple[EventNote, ...] = ()
     """The events that were recorded earlier; the caller skips these when it records `events`."""
     look_again_s: float | None = None
@@ -61,6 +63,7 @@ def untouched(
         is_repeat=False,
         verdict=Verdict(reason=reason),
         wake=wake,
+        own_pool=service.own_pool,
     )
 
 

@@ -6,13 +6,15 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.assign.address_request import address_request_of
-from ferrolb.decisions.ipam import AsideUse, claim_of
+from ferrolb.decisions.assign.situation import NOTHING_SPECIAL
+from ferrolb.decisions.ipam import claim_of
 from ferrolb.model import BadAddress, Family, IPFamilyPolicy, families_of, family_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Sequence
 
     from ferrolb.decisions.assign.address_request import AddressRequest
+    from ferrolb.decisions.assign.situation import Situation
     from ferrolb.decisions.ipam import Claim
     from ferrolb.model import IPAddress, PoolSet, RequestedAddress, Service
 
@@ -69,22 +71,19 @@ class Request:
 
 
 def request_of(
-    service: Service,
-    pools: PoolSet | None = None,
-    *,
-    is_patient: bool = False,
-    is_promised: Callable[[IPAddress], bool] | None = None,
-    aside: AsideUse = AsideUse.LAST,
+    service: Service, pools: PoolSet | None = None, situation: Situation = NOTHING_SPECIAL
 ) -> Request:
     """Parse a Service's IP families, requested addresses and status for address assignment."""
     claim = claim_of(service)
-    requested = address_request_of(service, pools, is_patient=is_patient)
-    if requested.is_several or is_promised or aside is not claim.aside:
+    requested = address_request_of(service, pools, is_patient=situation.is_patient)
+    own = situation.own_pool
+    if requested.is_several or situation.is_promised or own or situation.aside is not claim.aside:
         claim = replace(
             claim,
             takes_several=requested.is_several,
-            is_promised=is_promised,
-            aside=aside,
+            is_promised=situation.is_promised,
+            aside=situation.aside,
+            own_pool=None if own is None or own.is_named else own.name,
         )
     return Request(
         service=service,

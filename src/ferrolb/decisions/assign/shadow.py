@@ -102,5 +102,6 @@ class Shadow(Engine):
     def _situation_of(self, service: Service, pools: PoolSet, wall: datetime | None) -> Situation:
         situation = replace(super()._situation_of(service, pools, wall), leaves_foreign=True)
         if self._is_forgetful:
-            return replace(situation, former=(), recorded=(), aside=AsideUse.AT_ONCE)
+            own = situation.own_pool and replace(situation.own_pool, ips=())
+            return replace(situation, former=(), recorded=(), own_pool=own, aside=AsideUse.AT_ONCE)
         return situation

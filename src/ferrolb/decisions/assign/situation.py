@@ -11,7 +11,7 @@ from ferrolb.decisions.ipam import AsideUse
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ferrolb.model import IPAddress, NodeName, PoolName, ServiceKey
+    from ferrolb.model import IPAddress, NodeName, OwnPool, PoolName, ServiceKey
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,6 +36,8 @@ class Situation:
     It gets them back like `former`, but not instead of a pool of higher precedence.
     """
     aside: AsideUse = AsideUse.LAST
+    own_pool: OwnPool | None = None
+    """The pool that the Service has had addresses from, and waits for."""
     lost_pool: PoolName | None = None
     """The pool that the Service names and has had an address from, if it no longer exists."""
     awaits_pools: bool = False

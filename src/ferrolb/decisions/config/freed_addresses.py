@@ -1,6 +1,7 @@
-"""The condition in which the leading controller keeps recently freed addresses for its successor.
+"""The condition in which the leading controller lists recently freed addresses.
 
-Other releases parse the lines, so keep their form.
+The Lease has a copy of its message, which outlasts the controller's Pod. Other releases parse the
+lines, so keep their form.
 """
 
 from __future__ import annotations
@@ -50,9 +51,12 @@ def freed_condition(freed: Sequence[Freed], *, wall: datetime, now: float) -> Co
 
 def read_freed(state: Json, *, wall: datetime, now: float = 0.0) -> list[Freed]:
     """Return the recently freed addresses in the controller's ConfigurationState, oldest first."""
-    message = next(
-        (condition.message for condition in read_conditions(state) if condition.type == _TYPE), ""
-    )
+    messages = (one.message for one in read_conditions(state) if one.type == _TYPE)
+    return parse_freed(next(messages, ""), wall=wall, now=now)
+
+
+def parse_freed(message: str, *, wall: datetime, now: float) -> list[Freed]:
+    """Return the addresses in the message of a `freed_condition`, oldest first."""
     freed = []
     for found in map(_LINE.fullmatch, reversed(message.splitlines())):
         if found is None or isinstance(ip := parse_address(found[1]), BadAddress):

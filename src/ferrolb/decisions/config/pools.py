@@ -188,6 +188,7 @@ def _resolve_allocation(
         namespaces=namespaces,
         service_selectors=selectors,
         has_namespace_selectors=bool(draft.namespace_selectors),
+        has_every_namespace=LabelSelector() in draft.namespace_selectors,
     )
 
 

@@ -11,6 +11,7 @@ from ferrolb.decisions.ipam.allocator import Allocator
 from ferrolb.decisions.ipam.claim import AsideUse, Claim, Terms, claim_of
 from ferrolb.decisions.ipam.foreign import ForeignUse, Owner, UseKind
 from ferrolb.decisions.ipam.occupancy import AddressChange
+from ferrolb.decisions.ipam.own_pools import OwnPools, is_own
 from ferrolb.decisions.ipam.pools import PoolUsage, is_compatible, why_reserved
 from ferrolb.decisions.ipam.refusal import Refused
 from ferrolb.decisions.ipam.rules import RuleViolation
@@ -26,6 +27,7 @@ __all__ = [
     "Assigned",
     "Claim",
     "ForeignUse",
+    "OwnPools",
     "Owner",
     "PoolUsage",
     "Refused",
@@ -35,6 +37,7 @@ __all__ = [
     "UseKind",
     "claim_of",
     "is_compatible",
+    "is_own",
     "why_not_joined",
     "why_reserved",
 ]

@@ -12,7 +12,7 @@ from ferrolb.model import Annotation, Family, IPFamilyPolicy, Port, ServiceKey, 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ferrolb.model import IPAddress, Service
+    from ferrolb.model import IPAddress, PoolName, Service
 
 
 class AsideUse(Enum):
@@ -21,7 +21,7 @@ class AsideUse(Enum):
     LAST = auto()
     LAST_UNLESS_AWAITED = auto()
     AT_ONCE = auto()
-    """Like any other free address, as MetalLB does."""
+    """Like any other free address, as MetalLB does. Nor does a shareable address come first."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -86,6 +86,8 @@ class Claim:
     takes_several: bool = False
     """Whether the Service may have more than one address per IP family."""
     aside: AsideUse = AsideUse.LAST
+    own_pool: PoolName | None = None
+    """The pool that has selected the Service and given it an address; it may be gone."""
     is_promised: Callable[[IPAddress], bool] | None = field(default=None, compare=False)
     """Returns whether a waiting Service requests an address and may have it; searches skip it."""
 

@@ -62,9 +62,16 @@ def find_rule(
     """
     if _has_own_annotation(state, service, pools=(ours.pool, pool_of(state, theirs))):
         return Rule.OWN_ANNOTATION
+    if _has_overflowed(ours, pool_of(state, theirs)):
+        return Rule.OWN_POOL
     return _metallb_rule(state, service, ours=ours, theirs=theirs) or _dual_stack_rule(
         service, ours=ours, theirs=theirs
     )
+
+
+def _has_overflowed(ours: Verdict, theirs: PoolName | None) -> bool:
+    """Return whether MetalLB has used a pool that FerroLB bars, as the Service has its own."""
+    return any(one.pool == theirs and one.reason is Reason.NOT_OWN_POOL for one in ours.pools)
 
 
 def _dual_stack_rule(

@@ -131,7 +131,9 @@ class Choices:
         if not self._can_reach(engine, state, old=old, new=new):
             return address_difference(ours, theirs, None)
         if ours.addresses != engine.trial(old, is_forgetful=True).addresses:
-            rule = Rule.RECREATED if ours.rule is AddressRule.FORMER else Rule.FREED
+            is_shared = any(engine.holders(ip) - {old.key} for ip in ours.addresses)
+            rule = Rule.SHARES_FIRST if is_shared else Rule.FREED
+            rule = Rule.RECREATED if ours.rule is AddressRule.FORMER else rule
             return address_difference(ours, theirs, rule)
         if find_equal_pool(state, old, ours=ours, theirs=theirs):
             return address_difference(ours, theirs, Rule.POOL_ORDER)

@@ -21,6 +21,8 @@ class Rule(Enum):
     NODE_ADDRESS = _ADDRESSES, "a Node's own address is assigned like any other"
     RECREATED = _ADDRESSES, "a Service that has lost its address gets the first free one"
     FREED = _ADDRESSES, "a freed address is the next that any namespace gets"
+    OWN_POOL = _ADDRESSES, "a Service whose own pool is full or gone takes a pool for everybody"
+    SHARES_FIRST = _ADDRESSES, "a Service with a sharing key may take a lower, free address"
     LOCAL_JOINS = _ADDRESSES, "a `Local` Service joins any address with its key and selector"
     FOREIGN_STATUS = _ADDRESSES, "another load balancer's address is removed"
     SPECIAL_ADDRESS = _ADDRESSES, "every address of a pool is assigned"

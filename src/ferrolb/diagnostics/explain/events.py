@@ -37,6 +37,7 @@ _RECOMPUTED: Final = frozenset(
         "NoAddressPool",
         "StaleAnnotation",
         "StatusOverwritten",
+        "StatusRefused",
         "announceFailed",
         "notAnnounced",
         "severalAnnouncers",

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
     from ferrolb.diagnostics.explain.remedy import LazyRemedy
     from ferrolb.diagnostics.snapshot import Decisions
+    from ferrolb.model import PoolName
 
 
 _IGNORED: Final = "AnnotationIgnored"
@@ -69,6 +70,17 @@ def lost_pool(decisions: Decisions, service: Service) -> Finding:
         name=name,
         annotation=service.annotation_name(Annotation.ADDRESS_POOL),
     )
+
+
+def lost_own_pool(decisions: Decisions, service: Service, name: PoolName) -> Finding:
+    """Return the finding that a Service waits for its own pool, with an edit that releases it."""
+    pools = decisions.pools.pools
+    if name in pools.invalid and (invalid := invalid_pool(decisions, name)):
+        return invalid
+    others = sorted(pools.pools.values(), key=lambda pool: not pool.auto_assign)
+    entry = of_services.OWN_POOL_CLOSED if pools.exists(name) else of_services.OWN_POOL_LOST
+    fix = first_working(decisions, (Edit(service).to_pool(pool.name) for pool in others))
+    return entry(service=service.key, name=name, fix=fix)
 
 
 def bad_request(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:

@@ -99,6 +99,7 @@ class Assignments:
             ingress = old.ingress if old and service.is_load_balancer else ()
             last = (old or service).last_addresses
             service = _with_status(service, ingress, (old or service).allocated_from, last=last)
+            service = replace(service, own_pool=old and old.own_pool)
             if old is None:
                 service = replace(service, created=self._before.snapshot.now)
             self.services[key] = service
@@ -198,7 +199,8 @@ class Assignments:
         ingress = tuple(Ingress(ip=ip) for ip in outcome.addresses)
         new = set(outcome.addresses).difference(self.services[key].addresses_in_status)
         last = outcome.addresses or self.services[key].last_addresses
-        self.services[key] = _with_status(self.services[key], ingress, outcome.pool, last=last)
+        written = _with_status(self.services[key], ingress, outcome.pool, last=last)
+        self.services[key] = replace(written, own_pool=outcome.own_pool)
         if key not in self.writes or not self.writes[key].outcome.verdict.loss:
             self.writes[key] = Write(outcome, self._now >= TAKEAWAY_DELAY_S)
         is_predictable = engine.is_predetermined(key, new)

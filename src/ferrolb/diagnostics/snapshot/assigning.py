@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.assign import Engine, Outcome, address_request_of
 from ferrolb.decisions.config import POOL_KIND
@@ -28,6 +28,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ferrolb.diagnostics.snapshot.cluster import Snapshot
+
+_NONE_LEFT: Final = (Reason.EXCLUDED, Reason.NO_FREE_ADDRESS)
 
 
 class Assigner:
@@ -57,7 +59,7 @@ class Assigner:
             return outcome
         pools = tuple(
             PoolVerdict(verdict.pool, Reason.NO_FREE_ADDRESS, "no free address")
-            if verdict.reason is Reason.NO_ADDRESS_OF_FAMILY and self.full_versions(verdict.pool)
+            if verdict.reason in _NONE_LEFT and self.full_versions(verdict.pool)
             else verdict
             for verdict in outcome.verdict.pools
         )
@@ -69,7 +71,9 @@ class Assigner:
         """Return what a new Service like this one would get; the Service keeps its addresses."""
         annotations = {**service.annotations, LAST_ADDRESSES_ANNOTATION: ""}
         key = service.key._replace(name="")
-        return self.decide(replace(service, key=key, annotations=annotations, ingress=()))
+        own = service.own_pool and replace(service.own_pool, ips=())
+        new = replace(service, key=key, annotations=annotations, ingress=(), own_pool=own)
+        return self.decide(new)
 
     @cached_property
     def counters(self) -> dict[PoolName, dict[int, tuple[int, int]]]:
@@ -118,12 +122,9 @@ class Assigner:
 
     def _free_part(self, pool: Pool) -> Pool:
         full = self.full_versions(pool.name)
-        entries = (
-            entry
-            for entry in pool.entries
-            if all(prefix.version not in full for prefix in entry.prefixes)
-        )
-        return replace(pool, entries=tuple(entries))
+        taken = (prefix for prefix in pool.prefixes if prefix.version in full)
+        # the pool keeps its ranges, so that it stays its Services' own
+        return replace(pool, rules=replace(pool.rules, excluded=(*pool.rules.excluded, *taken)))
 
 
 def _trial(engine: Engine, service: Service) -> Outcome:

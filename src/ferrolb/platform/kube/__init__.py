@@ -48,10 +48,16 @@ from ferrolb.platform.kube.api.client import (
 from ferrolb.platform.kube.api.connections import new_transport
 from ferrolb.platform.kube.api.paging import each_page
 from ferrolb.platform.kube.api.rights import Rights, refused_right
-from ferrolb.platform.kube.decoding.convert import allocated_from, condition_from, service_from
+from ferrolb.platform.kube.decoding.convert import (
+    allocated_from,
+    condition_from,
+    own_pool_from,
+    service_from,
+)
 from ferrolb.platform.kube.decoding.frr_node_state import FrrNodeStateObject, decode_frr_node_state
 from ferrolb.platform.kube.decoding.objects import (
     LIKE_OUR_ANNOTATIONS,
+    OWN_MANAGER,
     Identity,
     NamespaceObject,
     ObjectMeta,
@@ -109,6 +115,7 @@ from ferrolb.platform.kube.errors import (
     UnauthorizedError,
     UnendedLineError,
     UnreachableError,
+    is_not_admitted,
     is_outage,
     is_refusal,
 )
@@ -183,7 +190,6 @@ from ferrolb.platform.kube.writers.frr_form import FrrForm
 from ferrolb.platform.kube.writers.frr_writer import FrrConfigurationWriter
 from ferrolb.platform.kube.writers.managers import (
     CONTROLLER_MANAGERS,
-    OWN_MANAGER,
     WrittenField,
     decode_address_writer,
 )
@@ -340,6 +346,7 @@ __all__ = [
     "find_subject",
     "half_to_full",
     "has_right",
+    "is_not_admitted",
     "is_outage",
     "is_refusal",
     "is_selected_anew",
@@ -352,6 +359,7 @@ __all__ = [
     "may_get",
     "new_transport",
     "node_from",
+    "own_pool_from",
     "parse_number",
     "parse_object",
     "pod_subject",

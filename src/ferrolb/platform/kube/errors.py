@@ -159,6 +159,7 @@ class ServerError(ApiError):
 
 
 _GATEWAY_CODES: Final = (502, 503, 504)
+_OF_WEBHOOKS: Final = ('failed calling webhook "', 'admission webhook "')
 
 
 def is_outage(error: BaseException) -> bool:
@@ -172,6 +173,16 @@ def is_refusal(error: BaseException) -> bool:
     """Return whether admission, or the schema, refused what was to be written."""
     is_forbidden = isinstance(error, ForbiddenError) and error.right is None
     return is_forbidden or isinstance(error, BadRequestError | InvalidError)
+
+
+def is_not_admitted(error: BaseException) -> bool:
+    """Return whether a write was refused, or failed in an admission webhook: it had no effect.
+
+    Only the message tells a webhook's failure, or its denial with a status of its own choice,
+    from a fault of the server.
+    """
+    is_answer = isinstance(error, ApiError) and bool(error.code)
+    return is_refusal(error) or (is_answer and any(mark in str(error) for mark in _OF_WEBHOOKS))
 
 
 ERROR_BY_CODE: Final[dict[int, type[ApiError]]] = {

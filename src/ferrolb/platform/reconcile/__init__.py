@@ -17,7 +17,7 @@ from ferrolb.platform.reconcile.events import (
     EventWrite,
 )
 from ferrolb.platform.reconcile.lasting import Recorder
-from ferrolb.platform.reconcile.overwrites import Need, Overwrites
+from ferrolb.platform.reconcile.overwrites import CALM_S, Need, Overwrites
 from ferrolb.platform.reconcile.queue import Queue
 from ferrolb.platform.reconcile.reflector import (
     ListComplete,
@@ -31,6 +31,7 @@ from ferrolb.platform.reconcile.reflector import (
 from ferrolb.platform.reconcile.retention import Retention
 
 __all__ = [
+    "CALM_S",
     "Admission",
     "Backoff",
     "EventAggregator",

@@ -99,6 +99,10 @@ class Queue[K: Hashable]:
         """Return whether `key` waits for a worker."""
         return key in self._ready
 
+    def is_failing(self, key: K) -> bool:
+        """Return whether the last pass over `key` has failed, so that another one follows."""
+        return key in self._failures
+
     def add(self, key: K) -> None:
         """Queue `key` to be reconciled as soon as possible."""
         if key in self._running:

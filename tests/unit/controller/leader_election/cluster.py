@@ -253,7 +253,7 @@ class Link:
     async def create(self, path, body):
         return await self._send("create", path, lambda: self.api.create(path, body))
 
-    async def update(self, path, body):
+    async def update(self, path, body, **_):
         return await self._send("update", path, lambda: self.api.update(path, body))
 
     async def patch(self, path, body, **_):

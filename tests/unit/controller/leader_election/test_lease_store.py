@@ -87,6 +87,7 @@ async def test_the_secret_has_nothing_but_the_record():
         "in_flight": {"all": False, "waiting": True, "services": ["default/web"]},
         "is_challenged": False,
         "is_edited": False,
+        "freed": "",
         "version": "",
     }
 

@@ -7,6 +7,8 @@ from tests.support.announcing import ad, leader, make_view
 from tests.support.builders import make_key, make_pool, make_service
 from tests.support.world import World
 
+from ferrolb.model import IPFamilyPolicy
+
 pytestmark = pytest.mark.rule("C-73")
 
 THEIRS = "192.168.3.5"
@@ -70,3 +72,12 @@ def test_speakers_do_not_announce_it_from_a_pool_for_others():
     assert leader(view, make_service(status=THEIRS)) is None
     assert leader(view, make_service(status=THEIRS, from_pool="lan"))
     assert leader(view, make_service("other/web", status=THEIRS))
+
+
+def test_foreign_status_is_cleared_once_another_service_holds_its_address_validly():
+    w = World().set_pools(make_pool("a", "10.0.0.0/30", auto_assign=False))
+    pair = {"cluster_ips": "10.96.0.1,fd00::1", "policy": IPFamilyPolicy.PREFER_DUAL_STACK}
+    w.apply(make_service("a", **pair), make_service("b"))
+    w.foreign_write("a", "10.9.0.1", "2001:db8::").foreign_write("b", "2001:db8::").restart()
+    w.set_pools(make_pool("b", "2001:db8::/127", auto_assign=False)).wait_out_delay()
+    assert (w.ips("a"), w.ips("b")) == (["2001:db8::"], [])

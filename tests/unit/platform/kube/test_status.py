@@ -403,6 +403,6 @@ async def test_refused_update_ends_the_fallback() -> None:
         obj = await cluster.writer.write_service(cluster.add_service(service()), (), None)
         cluster.api.refuse = refuse("PUT")
         with pytest.raises(ForbiddenError):
-            await cluster.writer.write_service(obj, addresses("192.0.2.1"), None)
+            await cluster.writer.write_service(obj, (), PoolName("gold"))
         await cluster.writer.write_service(obj, addresses("192.0.2.1"), None)
         assert cluster.api.requests()[-1] == ("PATCH", SERVICE + "/status")

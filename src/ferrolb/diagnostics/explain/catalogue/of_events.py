@@ -26,6 +26,16 @@ STATUS_OVERWRITTEN = Entry(
     remedy="[Give the Service to one of them](switching.md#two-load-balancers).",
 )
 
+STATUS_REFUSED = Entry(
+    "StatusRefused",
+    Severity.ERROR,
+    (Kind.SERVICE,),
+    _DATED,
+    ("satisfy that policy, or repair that webhook", Look()),
+    meaning="An admission policy or webhook refuses the Service's status.",
+    remedy="Follow the message.",
+)
+
 ALLOCATION_FAILED = Entry(
     "AllocationFailed",
     Severity.ERROR,

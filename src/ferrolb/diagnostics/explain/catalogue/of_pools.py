@@ -43,6 +43,11 @@ REQUESTED_POOL_FULL = NO_FREE_ADDRESS.variant(
     *_ADD_ADDRESSES,
     Offer(value="taking"),
 )
+OWN_POOL_FULL = NO_FREE_ADDRESS.variant(
+    "its own pool {pool:q} is full, and it takes no address from one for everybody",
+    ByHand("add addresses to the pool"),
+    Offer(),
+)
 NONE_LEFT = NO_FREE_ADDRESS.variant(
     "pool {pool:q} has no address left for it: {why}", *_ADD_ADDRESSES
 )
@@ -168,6 +173,32 @@ CLASS_NOT_ADMITTED = Entry(
     _BY_RULE,
     meaning="The pool's annotation `ferrolb.io/classes` does not list the Service's class.",
     remedy="Use another pool, or add the class.",
+)
+
+NOT_OWN_POOL = Entry(
+    "notOwnPool",
+    Severity.ERROR,
+    (Kind.POOL,),
+    "{why}",
+    (Offer(),),
+    meaning="The pool is for everybody, and the Service has [its own](allocation.md#a-teams-pool).",
+    remedy="Make room there, or name this pool.",
+)
+
+POOL_OVERFLOWS = Entry(
+    "poolOverflows",
+    Severity.WARNING,
+    (Kind.POOL,),
+    "pool {pool:q} selects Services that have addresses for everybody: {others:some}; once it "
+    "cannot serve a new Service, that one waits",
+    (ByHand("add addresses"), Run("this lets its Services get addresses for everybody")),
+    meaning="A team's Services have overflowed into a pool for everybody, or soon would.",
+    remedy="Add addresses, or set `ferrolb.io/overflow`.",
+)
+POOL_WOULD_OVERFLOW = POOL_OVERFLOWS.variant(
+    "pool {pool:q} {why}; further Services that it selects wait, and take no address from "
+    "{others:qsome}",
+    *POOL_OVERFLOWS.do,
 )
 
 RULE_UNREADABLE = Entry(

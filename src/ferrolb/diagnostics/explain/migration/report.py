@@ -68,6 +68,7 @@ _CHECKS: Final = (
     (services.nodes, ()),
     (services.cordoned, ()),
     (services.open_pools, ()),
+    (services.overflows, (POOL_KIND,)),
     (services.announcers, ()),
     (services.addresses, (POOL_KIND,)),
     (services.old_annotations, ()),

@@ -13,6 +13,7 @@ from ferrolb.diagnostics.explain.catalogue import Entry, Finding, of_migration, 
 from ferrolb.diagnostics.explain.checks.assignments import address_changes
 from ferrolb.diagnostics.explain.checks.check import may_use_layer2
 from ferrolb.diagnostics.explain.checks.fields import unimplemented_fields
+from ferrolb.diagnostics.explain.checks.overflow import overflowing_pools
 from ferrolb.diagnostics.explain.configuration import invalid
 from ferrolb.diagnostics.explain.exclusions import excluded_by_label
 from ferrolb.diagnostics.explain.migration import releases
@@ -129,6 +130,11 @@ def open_pools(migration: Migration) -> Iterator[Finding]:
             ref = kubectl.own_ref(migration.snapshot, POOL_KIND, name)
             fix = kubectl.patch_spec(ref, {"autoAssign": False})
             yield of_migration.POOL_OPENS(pool=name, release=migration.release, fix=fix)
+
+
+def overflows(migration: Migration) -> Iterator[Finding]:
+    """Yield findings for teams' pools whose Services would wait, instead of overflowing."""
+    return overflowing_pools(migration.decisions)
 
 
 def announcers(migration: Migration) -> Iterator[Finding]:

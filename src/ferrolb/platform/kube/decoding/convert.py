@@ -8,15 +8,19 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import (
     MAX_EXTERNAL_IPS,
+    OWN_POOL,
     AddressCondition,
     Annotation,
     Ingress,
     IPFamilyPolicy,
+    OwnPool,
+    PoolName,
     Port,
     RequestedAddress,
     Service,
     ServiceKey,
     parse_address,
+    read_record,
 )
 from ferrolb.platform.kube.decoding.objects import ServiceAnnotations, ServicePort, ServiceSpec
 
@@ -27,6 +31,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.decoding.objects import ServiceObject
 
 _HEADLESS: Final = "None"
+_NAMED: Final = "named"
 _DEFAULT_PROTOCOL: Final = "TCP"
 _NO_SPEC: Final = ServiceSpec()
 _NOTHING: Final[MappingProxyType[str, str]] = MappingProxyType({})
@@ -68,6 +73,7 @@ def service_from(obj: ServiceObject) -> Service:
         selector=tuple(sorted((spec.selector or {}).items())),
         ports=tuple(_port(port) for port in spec.ports or ()),
         ingress=tuple(_ingress(entry) for entry in obj.ingress),
+        own_pool=own_pool_from(obj),
         legacy_pool_mark=_legacy_pool_mark(meta.annotations),
         unknown_annotations=meta.unknown_annotations,
         other_annotations=meta.other_annotations,
@@ -90,6 +96,24 @@ def condition_from(obj: ServiceObject) -> AddressCondition | None:
     return AddressCondition(
         is_assigned=found.status == "True", reason=found.reason, message=found.message
     )
+
+
+def own_pool_from(obj: ServiceObject) -> OwnPool | None:
+    """Return the pool that `own_pool_entry` has stored in a Service's conditions, or None."""
+    for found in obj.conditions:
+        if found.type == OWN_POOL:
+            name, _, ips = found.message.partition(" ")
+            return OwnPool(
+                name=PoolName(name), is_named=found.reason == _NAMED, ips=read_record(ips)
+            )
+    return None
+
+
+def own_pool_entry(own: OwnPool) -> dict[str, str]:
+    """Return the condition that stores a Service's own pool. Other releases read it too."""
+    message = f"{own.name} {','.join(map(str, own.ips))}".strip()
+    reason = _NAMED if own.is_named else "selected"
+    return {"type": OWN_POOL, "status": "True", "reason": reason, "message": message}
 
 
 def _annotated_source_ranges(annotations: ServiceAnnotations | None) -> tuple[str, ...]:

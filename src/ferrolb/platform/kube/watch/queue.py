@@ -85,6 +85,10 @@ class QueueDriver[K: Hashable]:
         """Return whether `key` waits for a worker."""
         return self._queue.is_ready(key)
 
+    def is_failing(self, key: K) -> bool:
+        """Return whether the last pass over `key` has failed, so that another one follows."""
+        return self._queue.is_failing(key)
+
     def add(self, key: K) -> None:
         """Queue `key` to be reconciled as soon as possible."""
         self._queue.add(key)

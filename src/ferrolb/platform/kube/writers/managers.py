@@ -12,15 +12,13 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from ferrolb.model import Annotation
-from ferrolb.platform.kube.api.client import USER_AGENT, ListOptions, decode_answer
+from ferrolb.platform.kube.api.client import ListOptions, decode_answer
+from ferrolb.platform.kube.decoding.objects import OWN_MANAGER
 from ferrolb.platform.kube.resource import SERVICES
 
 if TYPE_CHECKING:
     from ferrolb.platform.kube.api.client import ApiClient
     from ferrolb.platform.kube.decoding.objects import ObjectMeta
-
-OWN_MANAGER: Final = USER_AGENT.partition("/")[0]
-"""The field manager under which the API server records the writes of any FerroLB."""
 
 CONTROLLER_MANAGERS: Final = (OWN_MANAGER, "controller")
 """The field managers of FerroLB and of MetalLB's controller."""

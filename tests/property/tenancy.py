@@ -59,6 +59,15 @@ def versions_of(obj):
     return {ip_address(ip).version for ip in obj["spec"]["clusterIPs"]}
 
 
+def has_sharing_key(obj):
+    return any(annotation(obj, f"{prefix}/allow-shared-ip") for prefix in PREFIXES)
+
+
+def is_applied(obj):
+    """Return whether the Service's record comes from a server-side apply."""
+    return "managedFields" in obj["metadata"]
+
+
 class Last(NamedTuple):
     ips: list[str]
     from_named_pool: bool
@@ -78,6 +87,9 @@ class Judge:
         """The pools of the file that is being applied."""
         self.waiting = set()
         """The Services that have waited since before that file."""
+        self.unrecorded = set()
+        """The Services on which another writer undoes or refuses the record."""
+        self._team_uids = set()  # of the Services that have had an address of their team's pool
         self._server = server
         self._holders = defaultdict(set)
         self._teams = defaultdict(set)  # the namespaces of an address's latest holders
@@ -96,9 +108,18 @@ class Judge:
         last = self.last.get(key_of(obj))
         return bool(last and last.from_named_pool) and named_pool(obj) not in self.pools
 
+    def has_team_pool(self, key, pools):
+        labels = self._server.objects["namespaces"]["", key[0]]["metadata"]["labels"]
+        return "shop" in pools and labels.get("team") == "shop"
+
+    def has_had_team_pool(self, key):
+        former = self.last[key].ips if key in self.last else self.recreated.get(key, ())
+        return any(POOL_OF[ip] == "shop" for ip in former)
+
     def check_at_rest(self):
         for key, obj in self.services.items():
-            if shown(obj) and annotation(obj, RECORD) != ",".join(shown(obj)):
+            is_ours = not (is_applied(obj) or key in self.unrecorded)
+            if is_ours and shown(obj) and annotation(obj, RECORD) != ",".join(shown(obj)):
                 self.faults.append(f"record: {key} has {shown(obj)}, {annotation(obj, RECORD)}")
             may_fall_back = annotation(obj, MARK) is None or named_pool(obj) in self.pools
             if is_waiting(obj) and may_fall_back and self._best_pools(obj, self.pools):
@@ -109,14 +130,21 @@ class Judge:
         now = asyncio.get_running_loop().time()
         if old is None:
             self._since[key] = now
+        elif new and is_applied(old) and annotation(old, RECORD) != annotation(new, RECORD):
+            self.faults.append(f"overwritten: {key} has brought {annotation(old, RECORD)}")
+        if new and new["spec"]["type"] != "LoadBalancer":
+            self._team_uids.discard(new["metadata"]["uid"])
         for ip in shown(old):
             self._holders[ip].discard(key)
             self._left_at[ip] = now
         if shown(new) and shown(new) != shown(old):
             self._judge(new, age_s=now - self._since[key], had_none=not shown(old))
+            self._judge_choice(new, recorded=(annotation(old, RECORD) or "").split(","))
             before = self.last.get(key)
             is_named = named_pool(new) == POOL_OF[shown(new)[0]]
             self.last[key] = Last(shown(new), is_named or bool(before and before.from_named_pool))
+            if POOL_OF[shown(new)[0]] == "shop":
+                self._team_uids.add(new["metadata"]["uid"])
             for ip in shown(new):
                 if not self._holders[ip]:
                     self._teams[ip].clear()
@@ -143,8 +171,32 @@ class Judge:
             if self._is_others(key, ip) and any(self._is_nobodys(key, one) for one in others):
                 self.faults.append(f"freed address: {key} gets {ip} of {self._teams[ip]}")
         has_moved = had_none and last and ips != last.ips and POOL_OF[last.ips[0]] in best
-        if has_moved and not any(self._holders[ip] or self._is_others(key, ip) for ip in last.ips):
+        is_known = not (is_applied(obj) or key in self.unrecorded)
+        if (
+            has_moved
+            and is_known
+            and not any(self._holders[ip] or self._is_others(key, ip) for ip in last.ips)
+        ):
             self.faults.append(f"last address: {key} gets {ips}, not {last.ips}")
+
+    def _judge_choice(self, obj, *, recorded):
+        key, ips = key_of(obj), shown(obj)
+        given = POOL_OF[ips[0]]
+        former = self.last[key].ips if key in self.last else self.recreated.get(key, ())
+        is_new = set(ips).isdisjoint((*former, *recorded))
+        if given != "shop" and named_pool(obj) not in self.pools:
+            if obj["metadata"]["uid"] in self._team_uids:
+                self.faults.append(f"lost team pool: {key} gets {given}")
+            elif is_new and self.has_team_pool(key, self.pools):
+                self.faults.append(f"overflow: {key} gets {given}")
+        partners = [
+            other
+            for other in self.services.values()
+            if key_of(other) != key and has_sharing_key(other) and shown(other)
+            if POOL_OF[shown(other)[0]] == given
+        ]
+        if has_sharing_key(obj) and is_new and partners and not self._shares(ips):
+            self.faults.append(f"parted: {key} gets {ips}, not {shown(partners[0])}")
 
     def _shares(self, ips):
         return any(self._holders[ip] for ip in ips)
@@ -171,9 +223,11 @@ class Judge:
         usable = {
             name
             for name in pools
-            if (name != "shop" or key_of(obj)[0] == "shop")
+            if (name != "shop" or self.has_team_pool(key_of(obj), pools))
             and all(self._free(name, {version}) for version in versions_of(obj))
         }
         if named_pool(obj) in pools:
             return usable & {named_pool(obj)}
-        return usable & {"shop"} or usable - {"internal"}
+        if self.has_team_pool(key_of(obj), pools) or self.has_had_team_pool(key_of(obj)):
+            return usable & {"shop"}
+        return usable - {"internal"}

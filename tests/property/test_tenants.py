@@ -1,11 +1,15 @@
 """Services, pools and namespaces come, go and are restored in any order, and controllers restart.
 
 No Service may leave its pool or get another team's address, and `plan`, `explain` and the observer
-must agree with the controller. `FERROLB_TENANT_SEEDS=1000:2000` chooses other seeds.
+must agree with the controller. A team's pool is often full, and other writers interfere with the
+record: a server-side apply, an operator that removes it, and a policy that refuses it.
+
+`FERROLB_TENANT_SEEDS=1000:2000` chooses other seeds.
 """
 
 import asyncio
 import os
+from collections import Counter
 from random import Random
 
 import pytest
@@ -20,6 +24,7 @@ from tests.property.tenancy import (
     PREFIXES,
     RECORD,
     Judge,
+    annotation,
     is_waiting,
     key_of,
     named_pool,
@@ -31,25 +36,28 @@ from tests.support.repetitions import amount
 
 from ferrolb.diagnostics.collect import Intent
 from ferrolb.diagnostics.plan import Target
+from ferrolb.platform.kube import InvalidError
 
 STEPS = 12
 SETTLE_S = 10
 """A pool's deletion takes effect after 7 s, and a fallback after 2 s."""
 KEYS = [(namespace, name) for namespace in NAMESPACES for name in "abc"]
+WRITERS = ("apply", "operator", "policy")
+APPLIED = [{"manager": "helm", "fieldsV1": {"f:metadata": {"f:annotations": {f"f:{RECORD}": {}}}}}]
 _SEEDS = os.environ.get("FERROLB_TENANT_SEEDS") or f"0:{amount(12, long=300)}"
 _FOUND = (20439, 20718)
 """Seeds that have found a fault: `plan` deleted several pools one after the other."""
 
 
-def namespace(name):
-    metadata = {"name": name, "labels": {"team": name}}
+def namespace(name, *, is_labelled=True):
+    metadata = {"name": name, "labels": {"team": name if is_labelled else "none"}}
     return {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}
 
 
-def any_service(rng, key):
+def any_service(rng, key, *, sharing):
     named = rng.choice([None, None, None, None, "internal", "internal", "public", "nowhere"])
     annotations = {f"{rng.choice(PREFIXES)}/address-pool": named} if named else {}
-    if rng.random() < 0.15:
+    if rng.random() < sharing:
         annotations[f"{rng.choice(PREFIXES)}/allow-shared-ip"] = "common"
     is_dual = rng.random() < 0.25
     made = service(
@@ -74,7 +82,12 @@ class Story:
     def __init__(self, cluster, seed):
         self.cluster, self.server, self.rng = cluster, cluster.server, Random(seed)
         self.judge = Judge(self.server)
-        self.manifests = {key: any_service(self.rng, key) for key in KEYS}
+        sharing = self.rng.choice([0.15, 0.5])
+        self.manifests = {key: any_service(self.rng, key, sharing=sharing) for key in KEYS}
+        self.writers = {key: self.rng.choice([*[None] * 6, *WRITERS]) for key in KEYS}
+        self.judge.unrecorded = {key for key in KEYS if self.writers[key] in ("operator", "policy")}
+        self.removals = Counter()
+        self.server._watches["services"].append(self._operate)
         self.backups = {}
         self.recreated = self.judge.recreated
         self.told, self.unpredictable = [], []
@@ -84,10 +97,23 @@ class Story:
         self._patch, self._one_at_a_time = self.server.patch, asyncio.Lock()
         self.server.patch = self._patch_in_order
 
-    async def _patch_in_order(self, *arguments, **keywords):
+    async def _patch_in_order(self, path, body, **keywords):
         """The observer expects what MetalLB gives it: writes in the order of their decisions."""
+        key = tuple(path.split("/")[4:7:2])
+        if "/services/" in path and self.writers[key] == "policy" and annotation(body, RECORD):
+            raise InvalidError("annotation is not on the list", code=422)
         async with self._one_at_a_time:
-            return await self._patch(*arguments, **keywords)
+            return await self._patch(path, body, **keywords)
+
+    def _operate(self, _version, _old, new):
+        if new and self.writers[key_of(new)] == "operator" and annotation(new, RECORD):
+            asyncio.get_running_loop().call_later(0.3, self._remove_record, key_of(new))
+
+    def _remove_record(self, key):
+        obj = self.judge.services.get(key)
+        if obj and annotation(obj, RECORD):
+            self.removals[key, *shown(obj)] += 1
+            self.server.put("services", merge(obj, {"metadata": {"annotations": {RECORD: None}}}))
 
     def _observe(self, _version, old, new):
         if new is None:
@@ -120,7 +146,12 @@ class Story:
         if last := self.judge.last.pop(key, None):
             self.recreated[key] = last.ips
         record = self.rng.choice([*[None] * 6, *self.rng.sample(sorted(POOL_OF), 2), "1.2,,x"])
-        return merge(self.manifests[key], {"metadata": {"annotations": {RECORD: record}}})
+        metadata = {"annotations": {RECORD: record}}
+        if self.writers[key] == "apply":
+            metadata = {"annotations": {RECORD: record or "10.9.0.1"}, "managedFields": APPLIED}
+        elif self.writers[key]:
+            metadata = {}
+        return merge(self.manifests[key], {"metadata": metadata})
 
     async def delete(self):
         await self.change(
@@ -131,7 +162,14 @@ class Story:
         for key in self.some(self.judge.services, 1):
             obj = self.judge.services[key]
             kind = "ClusterIP" if obj["spec"]["type"] == "LoadBalancer" else "LoadBalancer"
-            await self.change(applied=[merge(backup_of(obj), {"spec": {"type": kind}})])
+            kept = {"managedFields": obj["metadata"].get("managedFields")}
+            edit = {"metadata": kept, "spec": {"type": kind}}
+            await self.change(applied=[merge(backup_of(obj), edit)])
+
+    async def relabel_team(self):
+        if team := self.server.objects["namespaces"].get(("", "shop")):
+            is_labelled = team["metadata"]["labels"]["team"] != "shop"
+            await self.change(applied=[namespace("shop", is_labelled=is_labelled)])
 
     async def delete_pools(self):
         named = self.judge.pools.intersection(map(named_pool, self.judge.services.values()))
@@ -162,7 +200,8 @@ class Story:
         await self.cluster.stop("c1")
         self.cluster.start("c1")
         await self.sleep(4)
-        if any(self.judge.services[key] != obj for key, obj in served.items()):
+        recorded = served.keys() - self.judge.unrecorded
+        if any(self.judge.services[key] != served[key] for key in recorded):
             self.judge.faults.append("restart: a Service with an address is written")
 
     # what each step is checked for
@@ -188,8 +227,10 @@ class Story:
         for obj in applied:
             self.server.put(plural_of(obj["kind"]), obj)
             await asyncio.sleep(0.1)
+        self.removals.clear()
         await self.sleep(SETTLE_S)
         judge.check_at_rest()
+        judge.faults += (f"fight: {one}" for one, count in self.removals.items() if count > 2)
         self.told.append({"/".join(key): shown(obj) for key, obj in judge.services.items()})
         actual = {"/".join(key): shown(obj) for key, obj in judge.services.items() if shown(obj)}
         left = [key for key, ips in before.items() if ips and ips != shown(judge.services.get(key))]
@@ -202,6 +243,11 @@ class Story:
 
     def is_remembered(self, obj):
         """Return whether a Service's address may depend on what only the controller remembers."""
+        key = key_of(obj)
+        if key in self.judge.last or key in self.recreated:
+            is_marked = len(obj.get("status", {}).get("conditions", ())) > 1
+            if self.writers[key] or (self.judge.has_had_team_pool(key) and not is_marked):
+                return True
         return key_of(obj) in self.recreated and (
             key_of(obj)[0] == "shop"
             or named_pool(obj) not in (None, *self.judge.pools)
@@ -223,11 +269,14 @@ class Story:
         for key in self.some(waiting, 1):
             obj = self.judge.services[key]
             answer = await asking.explain(self.cluster, f"Service {'/'.join(key)}")
-            [condition] = obj["status"]["conditions"]
+            condition = obj["status"]["conditions"][0]
             is_named = not self.judge.has_lost_pool(obj) or named_pool(obj) in asking.text_of(
                 answer
             )
-            is_lost = (answer.code == "poolDeleted") == (condition["reason"] == "poolDeleted")
+            is_lost = all(
+                (answer.code == code) == (condition["reason"] == code)
+                for code in ("poolDeleted", "ownPoolLost")
+            )
             if answer.code == "notAssignedYet" or not (is_named and is_lost):
                 self.judge.faults.append(f"explain: {answer.verdict}, but {condition['reason']}")
 
@@ -245,6 +294,7 @@ class Story:
             self.delete_pools: 2,
             self.apply_file: 3,
             self.delete_or_restore_namespace: 1,
+            self.relabel_team: 1,
             self.restart: 2,
         }
         for step in [self.create, *self.rng.choices([*steps], [*steps.values()], k=STEPS)]:

@@ -4,6 +4,7 @@ import asyncio
 import tomllib
 from collections import Counter
 from contextlib import asynccontextmanager
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -117,7 +118,17 @@ def excesses(section, counts):
     return {name: counts[name] for name, most in CEILINGS[section].items() if counts[name] > most}
 
 
-def test_a_start_and_a_move(meter):
+def test_a_start_with_new_addresses(meter):
+    async def main():
+        async with three_nodes() as cluster:
+            return await start(cluster, meter)
+
+    assert excesses("first_start", run_programs(main())) == {}
+
+
+def test_a_start_and_a_move(meter, monkeypatch):
+    monkeypatch.setattr("ferrolb.speaker.layer2.component.NEW_ADDRESS_AGE", timedelta(0))
+
     async def main():
         async with three_nodes(restart_grace_s=0) as cluster:
             of_start = await start(cluster, meter)

@@ -332,7 +332,7 @@ def test_a_pool_outside_the_subnets_is_not_known_until_one_of_its_addresses_is_a
     explained = run(far, "explain", "10.1.0.9")
     assert (explained.status, explained.first[:24]) == (0, "default/far is announced")
     assert "not known whether clients reach it" in explained.first
-    assert run(far, "get", "services", "far").text.split()[-1] == "announced"
+    assert run(far, "get", "services", "far").text.splitlines()[1].endswith("   announced")
     asked = [*far, facts("n2", questions=[{"address": "10.1.0.8", "asked": 1}])]
     assert "10.1.0.8/30" not in run(asked, command, "-owide").text
     assert "whether clients reach" not in run(asked, "explain", "10.1.0.9").text

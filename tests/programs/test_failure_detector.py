@@ -77,14 +77,17 @@ async def test_packets_are_still_forwarded_to_a_node_that_another_reaches(mode):
 
 
 @TIMES
-@pytest.mark.parametrize("has_api", [False, True], ids=["without API", "with API"])
+@pytest.mark.parametrize("fault", ["firewall", "firewall, no API", "it still receives"])
 @in_virtual_time
-async def test_an_owner_that_drops_all_traffic_loses_its_address(has_api, times):
+async def test_an_owner_that_drops_all_traffic_loses_its_address(fault, times):
     async with three(pods("n2", "n3"), times) as cluster:
         block(cluster, "n1", "n2", "n3")
         cluster["n1"].passes_probes = False
-        if not has_api:
+        if fault == "firewall, no API":
             cluster["n1"].api.cut()
+        if fault == "it still receives":
+            cluster["n2"].blocked_hosts.clear()
+            cluster["n3"].blocked_hosts.clear()
         await asyncio.sleep(PROMISED_S - 1)
         [successor] = led_to(cluster, IP)
         assert successor != "n1"

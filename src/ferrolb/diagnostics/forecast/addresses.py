@@ -99,7 +99,7 @@ class Assignments:
             ingress = old.ingress if old and service.is_load_balancer else ()
             last = (old or service).last_addresses
             service = _with_status(service, ingress, (old or service).allocated_from, last=last)
-            service = replace(service, own_pool=old and old.own_pool)
+            service = replace(service, own_pool=old.own_pool if old else None)
             if old is None:
                 service = replace(service, created=self._before.snapshot.now)
             self.services[key] = service

@@ -19,7 +19,9 @@ class Forwarding:
             hosts_of=process.machine.known_hosts if process.node.has_second_card else lambda _: (),
             budget=budget,
             is_restarting=process.machine.nodes.is_restarting,
+            is_unattended=process.machine.nodes.is_unattended,
         )
+        process.machine.nodes.follow_probes(self._check.drops_traffic)
 
     def on_members(self):
         process, facts = self._process, self._process.machine.facts

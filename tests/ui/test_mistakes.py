@@ -11,7 +11,8 @@ from tests.unit.diagnostics.explain.saved_objects import OURS, served, waiting
 pytestmark = pytest.mark.rule("UI-1")
 
 CHECKOUT = waiting("checkout", loadBalancerIP="10.9.9.9", ports=[{"port": 8080}])
-CHECKOUT["metadata"]["namespace"] = "shop"
+NEWCOMER = waiting("newcomer", loadBalancerIP="10.0.0.8")
+CHECKOUT["metadata"]["namespace"] = NEWCOMER["metadata"]["namespace"] = "shop"
 
 OBJECTS = [
     *OURS,
@@ -20,6 +21,7 @@ OBJECTS = [
     peer_object("spare", nodeSelectors=[{"matchLabels": {"rack": "9"}}]),
     *(one for n in range(20, 39) for one in served(f"app{n}", f"10.0.0.{n}")),
     CHECKOUT,
+    NEWCOMER,
 ]
 
 
@@ -41,6 +43,13 @@ def test_status_shows_each_mistake_and_where_its_fix_is(page, saved):
     expect(page.locator("#answer .do")).to_contain_text("kubectl")
 
 
+def test_the_first_fix_changes_the_newcomer(page, saved):
+    page.goto(f"{saved.address}service?name=shop/newcomer")
+    expect(page.locator("#verdict")).to_contain_text("belongs to default/web")
+    expect(page.locator("#answer pre").first).to_contain_text("-n shop service/newcomer")
+    expect(page.locator("#answer .do")).to_contain_text("will reach shop/newcomer instead")
+
+
 def test_a_healthy_service_has_no_unknown_step(page, saved):
     page.goto(f"{saved.address}service?name=default/web")
     steps = page.get_by_role("list", name="The way of a request").get_by_role("listitem")
@@ -50,11 +59,13 @@ def test_a_healthy_service_has_no_unknown_step(page, saved):
 
 def test_search_finds_a_service_as_people_write_it(page, saved):
     page.goto(saved.address)
-    for text in ("pending", ":8080", "service/checkout", "checkout.shop", "10.9.9.9"):
+    for text in (":8080", "service/checkout", "checkout.shop", "10.9.9.9"):
         page.get_by_role("searchbox").fill(text)
         expect(page.locator("h1")).to_contain_text(f"for “{text}”")
         expect(page.locator("tbody th .to-service")).to_have_text(["shop/checkout"])
+    page.get_by_role("searchbox").fill("pending")
+    expect(page.get_by_role("rowheader")).to_have_text(["shop/checkout", "shop/newcomer"])
     page.get_by_role("searchbox").fill(":80")
-    expect(page.locator("h1")).to_have_text("20 results for “:80”")
+    expect(page.locator("h1")).to_have_text("21 results for “:80”")
     page.get_by_role("link", name="list all Services that match").click()
-    expect(page.get_by_role("rowheader")).to_have_count(20)
+    expect(page.get_by_role("rowheader")).to_have_count(21)

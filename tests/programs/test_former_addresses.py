@@ -78,3 +78,15 @@ async def test_it_is_named_beside_the_new_holder():
         await change(cluster, joined(OTHER, UNASKED), chosen, asking)
         text = await about(cluster, IP)
         assert (text.startswith("default/www"), f"default/web had {IP}" in text) == (True, True)
+
+
+@in_virtual_time
+async def test_the_former_holder_is_named_although_another_service_has_its_address():
+    async with running(ALL, containers(), annotated(WEB, REQUEST, IP)) as cluster:
+        moved = joined(OTHER, annotated(WEB, REQUEST, "10.0.1.1"))
+        await change(cluster, moved, joined(service("www"), annotated(SECOND, REQUEST, IP)))
+        await cluster.stop("c1")
+        cluster.start("c1")
+        await change(cluster, {})
+        assert f"default/web had {IP} until" in await about(cluster, IP)
+        assert f"default/web from {IP} to 10.0.1.1" in text_of(await status(cluster))

@@ -117,13 +117,15 @@ class History:
         """Return what the next controller should `restore`, the most important last."""
         delayed = self.reuse_delay.entries()
         listed = {(entry.ip, entry.service) for entry in delayed}
-        others = self.returning.entries()
+        others = (*self.returning.taken, *self.returning.entries())
         return [*(entry for entry in others if (entry.ip, entry.service) not in listed), *delayed]
 
     def restore(self, freed: Sequence[Freed]) -> None:
         """Load the addresses that a previous controller has freed recently."""
-        self.reuse_delay.restore(freed)
-        self.returning.restore(freed)
+        free = [entry for entry in freed if not entry.is_taken]
+        self.reuse_delay.restore(free)
+        self.returning.restore(free)
+        self.returning.restore_taken(entry for entry in freed if entry.is_taken)
 
     def _open_to(self, key: ServiceKey, ips: Iterable[IPAddress]) -> tuple[IPAddress, ...]:
         return tuple(ip for ip in ips if not self.returning.is_for_others(key, ip))

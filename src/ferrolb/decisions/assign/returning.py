@@ -10,7 +10,7 @@ a record; it therefore does not count for an address that another namespace has 
 
 from __future__ import annotations
 
-from collections import OrderedDict
+from collections import OrderedDict, deque
 from math import inf
 from typing import TYPE_CHECKING, Final
 
@@ -29,6 +29,9 @@ SET_ASIDE_S: Final = 3600.0
 MAX_SET_ASIDE: Final = 10_000
 """The most losses of an address that are remembered; each takes about 1 KB. The oldest go first."""
 
+MAX_TAKEN: Final = 600
+"""The most losses that are remembered of addresses which were assigned anew; no more are stored."""
+
 
 class Returning:
     """Knows who has recently lost each address and who waits for it, and tells the allocator."""
@@ -41,6 +44,8 @@ class Returning:
         self._lost_by: dict[ServiceKey, tuple[IPAddress, ...]] = {}
         # addresses that other Services still shared at the latest loss
         self._shared: set[IPAddress] = set()
+        # the losses of addresses that other Services have taken since, for `ferrolb explain`
+        self.taken: deque[Freed] = deque(maxlen=MAX_TAKEN)
         self._records: dict[ServiceKey, tuple[IPAddress, ...]] = {}
         self._waiting: dict[IPAddress, set[ServiceKey]] = {}
         self.changes = 0
@@ -60,6 +65,9 @@ class Returning:
     def on_taken(self, ip: IPAddress) -> None:
         """Forget who has lost an address that was free afterwards, as it has been assigned anew."""
         for earlier in () if ip in self._shared else self._losers.get(ip, ()):
+            if self._allocator.holders(ip) - {earlier}:
+                at = self._lost[ip, earlier]
+                self.taken.append(Freed(ip=ip, service=earlier, at=at, is_taken=True))
             self._drop(ip, earlier)
             self.changes += 1
 
@@ -77,8 +85,15 @@ class Returning:
                     self._shared.add(entry.ip)
         self._lost = OrderedDict(sorted(self._lost.items(), key=lambda loss: loss[1]))
 
+    def restore_taken(self, taken: Iterable[Freed]) -> None:
+        """Load those of a previous controller's losses whose addresses were assigned anew."""
+        known = {(entry.ip, entry.service) for entry in self.taken}
+        self.taken.extend(entry for entry in taken if (entry.ip, entry.service) not in known)
+
     def expire(self, now: float) -> None:
         """Forget the losses that are an hour old."""
+        while self.taken and self.taken[0].at + SET_ASIDE_S <= now:
+            self.taken.popleft()
         while self._lost and next(iter(self._lost.values())) + SET_ASIDE_S <= now:
             self._drop(*next(iter(self._lost)))
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, Json
 
 _TYPE: Final = "ferrolb.io/freedAddresses"
-_LINE: Final = re.compile(r"(\S{1,45}) ([^\s/]+)/(\S+) (\S+Z)")
+_LINE: Final = re.compile(r"(\S{1,45}) ([^\s/]+)/(\S+) (\S+Z)( taken)?")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,6 +31,8 @@ class Freed:
     service: ServiceKey
     at: float
     """When the address was freed, in monotonic seconds."""
+    is_taken: bool = False
+    """Whether another Service has had it since. Only the commands' answers use such an entry."""
 
 
 def freed_condition(freed: Sequence[Freed], *, wall: datetime, now: float) -> Condition:
@@ -42,7 +44,7 @@ def freed_condition(freed: Sequence[Freed], *, wall: datetime, now: float) -> Co
     room = MAX_CONDITION_CHARS
     for entry in reversed(freed):
         at = (wall + timedelta(seconds=entry.at - now)).astimezone(UTC)
-        line = f"{entry.ip} {entry.service} {at:%Y-%m-%dT%H:%M:%SZ}"
+        line = f"{entry.ip} {entry.service} {at:%Y-%m-%dT%H:%M:%SZ}{' taken' * entry.is_taken}"
         if (room := room - len(line) - 1) < 0:
             break
         lines.append(line)
@@ -65,5 +67,6 @@ def parse_freed(message: str, *, wall: datetime, now: float) -> list[Freed]:
             age_s = (wall - datetime.fromisoformat(found[4])).total_seconds()
         except ValueError, TypeError:
             continue
-        freed.append(Freed(ip=ip, service=ServiceKey(found[2], found[3]), at=now - max(age_s, 0)))
+        key = ServiceKey(found[2], found[3])
+        freed.append(Freed(ip=ip, service=key, at=now - max(age_s, 0), is_taken=bool(found[5])))
     return freed

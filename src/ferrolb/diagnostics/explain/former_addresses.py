@@ -1,6 +1,6 @@
 """Which addresses Services have lost in the last hour, and why. Clients may still use them.
 
-The controller lists who has freed which address, until another Service takes it. The event
+The controller lists who has freed which address, also if another Service has taken it. The event
 `ClearAssignment` says why, and is the only trace of a loss that is not in that list.
 """
 

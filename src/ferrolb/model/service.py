@@ -72,12 +72,12 @@ class Annotation(StrEnum):
     @property
     def stable(self) -> str:
         """The name under `metallb.io/`; only this name is written."""
-        return _STABLE_PREFIX + self.value
+        return _STABLE_PREFIX + self
 
     @property
     def legacy(self) -> str:
         """The name under `metallb.universe.tf/`, read where the stable one is absent."""
-        return _LEGACY_PREFIX + self.value
+        return _LEGACY_PREFIX + self
 
 
 class IPFamilyPolicy(StrEnum):

@@ -57,3 +57,10 @@ def test_nothing_waits_for_the_api_server_to_return():
     for now in (0, 20):
         assert report(absences, now, replace(ALONE, has_api=False)) == {}
     assert report(absences, 22, ALONE) == {}
+
+
+def test_the_only_other_node_stays_reported_during_a_long_reboot():
+    absences = Absences()
+    left = replace(WELL, members=NONE, missing={"n2"}, former={"n2"}, closed={"n2"})
+    assert report(absences, 0, replace(left, silent={"n2"})) == {"n2": True}
+    assert report(absences, 12, left) == {"n2": True}

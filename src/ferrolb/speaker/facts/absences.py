@@ -64,7 +64,7 @@ class Absences:
 
     def observe(self, seen: Contacts, *, now: float, wall: datetime) -> None:
         """Update `unreached` and `trusts_probes`."""
-        lost = {*seen.silent, *seen.dead}
+        lost = {*seen.silent, *seen.dead, *(self._silent & seen.missing)}
         is_alone = bool(lost) and seen.members <= lost
         is_cut_off = is_alone or not seen.has_api
         if self._was_cut_off and not (is_alone and seen.has_api):

@@ -93,7 +93,7 @@ def test_spread_is_even_for_services_that_come_in_quick_succession(pause_s):
     world = cluster(5, "spread")
     for _ in range(30):
         create(world, then_s=pause_s)
-    world.run(3)
+    world.run(4)  # a node's six addresses share the ARP rate limit for their 18 probes
     assert loads(world) == [6] * 5
 
 

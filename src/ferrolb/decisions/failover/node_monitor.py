@@ -7,17 +7,11 @@ from typing import TYPE_CHECKING
 
 from ferrolb.decisions.dead_nodes import SilenceReport
 from ferrolb.decisions.election import RECORDS
-from ferrolb.decisions.failover.actions import (
-    NodeSilent,
-)
+from ferrolb.decisions.failover.actions import NodeSilent
 from ferrolb.decisions.failover.cluster import NEIGHBOURS
 from ferrolb.decisions.failover.dependencies import GossipPort, Owner, Takeover
 from ferrolb.decisions.liveness import EchoTarget, Reachability, Subscription
-from ferrolb.protocols.records import (
-    Reached,
-    Silent,
-    Stopped,
-)
+from ferrolb.protocols.records import Reached, Silent, Stopped
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection

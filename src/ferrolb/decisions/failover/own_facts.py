@@ -5,10 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ferrolb.protocols.records import (
-    Facts,
-    fits,
-)
+from ferrolb.protocols.records import Facts, fits
 
 if TYPE_CHECKING:
     from ferrolb.decisions.failover.context import Context

@@ -4,20 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce import (
-    interfaces_of,
-)
+from ferrolb.decisions.announce import interfaces_of
 from ferrolb.decisions.failover.announcement import StandIn
 from ferrolb.decisions.failover.cluster import NEIGHBOURS
-from ferrolb.decisions.failover.dependencies import (
-    ProbeTarget,
-)
-from ferrolb.decisions.failover.states import (
-    PeerAnnouncement,
-)
-from ferrolb.decisions.failover.steps import (
-    probe_of,
-)
+from ferrolb.decisions.failover.dependencies import ProbeTarget
+from ferrolb.decisions.failover.states import PeerAnnouncement
+from ferrolb.decisions.failover.steps import probe_of
 from ferrolb.decisions.liveness import SpeakerState
 
 if TYPE_CHECKING:

@@ -5,21 +5,10 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce import (
-    Announce,
-    Withhold,
-    WithholdReason,
-    judge,
-)
+from ferrolb.decisions.announce import Announce, Withhold, WithholdReason, judge
 from ferrolb.decisions.election import Rules
-from ferrolb.decisions.failover.dependencies import (
-    ProbeTarget,
-)
-from ferrolb.decisions.failover.states import (
-    Deferring,
-    Elected,
-    Leaving,
-)
+from ferrolb.decisions.failover.dependencies import ProbeTarget
+from ferrolb.decisions.failover.states import Deferring, Elected, Leaving
 from ferrolb.decisions.failover.steps import (
     DISPUTE_S,
     FORBIDDEN_S,

@@ -25,7 +25,6 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover.dependencies import ProbeTarget, Takeover
 from ferrolb.decisions.failover.requests import POLLING_S, WAITS_S
-from ferrolb.decisions.failover.turns import FRESH_S
 from ferrolb.decisions.liveness import EchoTarget, Reachability
 
 if TYPE_CHECKING:
@@ -38,6 +37,9 @@ if TYPE_CHECKING:
     from ferrolb.decisions.liveness import Liveness
     from ferrolb.model import NodeName
     from ferrolb.protocols.records import NodeInterface
+
+FRESH_S: Final = 1.0
+"""A reply of the API server, or of a witness, is valid for so long."""
 
 WITNESS_S: Final = 0.05
 """How long a takeover waits for a witness, if this node knows no gateway and no third node."""

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover.actions import CheckApi
 from ferrolb.decisions.failover.dependencies import GossipPort, Owner, SpeakerPing, Wait
+from ferrolb.decisions.failover.takeovers import FRESH_S
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -34,9 +35,6 @@ SERVICES_PER_S: Final = 10
 
 With little CPU, it may need that long for its first address. A paused speaker answers no ping.
 """
-
-FRESH_S: Final = 1.0
-"""A reply of the API server, or of a witness, is valid for so long."""
 
 
 def line_of(first: NodeName | None, others: Iterable[NodeName]) -> list[NodeName]:

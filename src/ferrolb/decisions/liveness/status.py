@@ -85,6 +85,7 @@ class Liveness:
         self._failover_s = failover_s
         self.speakers: Final = Speakers(node, grace_s=grace_s, shortens_hangs=shortens_hangs)
         self.echoes: Final = EchoMonitor(self.failover_s_of, now=now)
+        self._unanswered: Set[NodeName] = frozenset()
 
     def failover_s_of(self, node: NodeName) -> float:
         """Return how long a node may be silent before it counts as dead."""
@@ -111,6 +112,14 @@ class Liveness:
         """Return whether these nodes fail along with an owner whose probes begin early."""
         healths = (self.echoes.health(EchoTarget(node)) for node in (owner, *others))
         return self.echoes.has_long_lead(owner) and min(healths) >= Reachability.FAILING
+
+    def on_ports(self, has_answered: Mapping[NodeName, bool]) -> None:
+        """Record whether any TCP port has answered, of each node whose speaker has vanished."""
+        self._unanswered = {node for node in has_answered if not has_answered[node]}
+
+    def is_gone(self, node: NodeName) -> bool:
+        """Return whether a node has vanished along with its speaker, even if nobody pings it."""
+        return node in self._unanswered and not self.echoes.contact(EchoTarget(node)).is_alive
 
     def is_shutting_down(self, node: NodeName) -> bool:
         """Return whether a node's speaker has reported that its kubelet has stopped."""

@@ -45,7 +45,7 @@ class Contacts:
     silent: Set[NodeName]
     """The nodes that have lately missed pings for their failover time."""
     closed: Set[NodeName]
-    """Missing nodes on which no TCP port answers."""
+    """Missing nodes that answer neither a ping nor at a TCP port."""
     has_api: bool
     has_all_links: bool
 

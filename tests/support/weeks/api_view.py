@@ -55,7 +55,9 @@ class ApiView:
         for name, machine in self._world.machines.items():
             node = cluster.get(f"Node {name}")
             if node and node["status"]["conditions"][0]["status"] == "Unknown":
-                self._pods[name] = _pod_status(is_running=True, is_ready=False)
+                self._pods[name] = _pod_status(is_running=True, is_ready=True, is_lost=True)
+            elif machine.is_speaker_ending:
+                continue  # it ends sooner than its readiness probe fails
             elif not (machine.is_silent or machine.has(Trouble.NO_KUBELET)):
                 is_running = name in cluster.tasks
                 self._pods[name] = _pod_status(is_running=is_running, is_ready=machine.is_working)
@@ -89,12 +91,13 @@ class ApiView:
         return obj
 
 
-def _pod_status(*, is_running, is_ready):
+def _pod_status(*, is_running, is_ready, is_lost=False):
+    """A kubelet sets both conditions. For a lost node, Kubernetes changes only `Ready`."""
     state = {"running": {}} if is_running else {"waiting": {"reason": "ContainerCreating"}}
     return {
         "containerStatuses": [{"name": "speaker", "state": state}],
         "conditions": [
-            {"type": "ContainersReady", "status": str(is_running)},
-            {"type": "Ready", "status": str(is_ready)},
+            {"type": "ContainersReady", "status": str(is_ready)},
+            {"type": "Ready", "status": str(is_ready and not is_lost)},
         ],
     }

@@ -90,6 +90,27 @@ async def test_no_address_is_announced_twice_before_all_are_announced_once(monke
         assert ips[: len(firsts)] == firsts
 
 
+@in_virtual_time
+async def test_the_gossips_later_verdict_decides_no_moved_address_again():
+    timing = flags("gossip", failover_time_s=0.3)
+    async with running(
+        SPEAKERS, node("n3"), dual_stack_on_n1(30), NO_PROBES, timing, for_s=20
+    ) as cluster:
+        before = passes_in(await cluster.after(0))
+        cluster.unplug("n1")
+        after = passes_in(await cluster.after(15))
+    for old, new in zip(before, after, strict=True):
+        assert 1 <= (new - old) / 30 <= CEILINGS["quick_death"]["passes"]
+
+
+def passes_in(sight):
+    lines = [
+        sight.matching(f"count {name} metallb_k8s_client_updates_total()=*")
+        for name in ("n2", "n3")
+    ]
+    return [int(line.split("=")[1]) for [line] in lines]
+
+
 def dual_stack_on_n1(count):
     preferred = [{"weight": 1, "preference": SELECTED[0]}]
     services = (

@@ -11,6 +11,7 @@ import pytest
 from tests.programs.cluster import CONTROLLER, REPORT_S, SPEAKERS, in_virtual_time, running
 from tests.programs.objects import (
     LAYER2,
+    POOL,
     SELECTED,
     SHARING,
     annotated,
@@ -62,6 +63,21 @@ async def test_the_status_of_a_pool_counts_no_other():
         for count in (30, 120)
     ]
     assert many / few <= CEILINGS["pools"]["growth"]
+
+
+@pytest.mark.parametrize("is_per_team", [False, True], ids=["for everybody", "for each team"])
+@in_virtual_time
+async def test_an_assignment_passes_neither_each_full_pool_nor_each_of_other_teams(is_per_team):
+    def pool(number):
+        fields = {"serviceAllocation": {"namespaces": [f"t{number}"]}} if is_per_team else {}
+        return spec(f"IPAddressPool t{number:03}", addresses=[f"10.1.{number}.0/30"], **fields)
+
+    async def measure(pools):
+        usual = service("s")["Service default/s"]
+        services = {f"Service t{n // 4}/s{n}": usual for n in range(4 * pools)}
+        return await lines_for(CONTROLLER, ({POOL: None}, *map(pool, range(pools))), services)
+
+    assert await measure(80) / await measure(20) <= CEILINGS["services"]["growth"]
 
 
 @pytest.mark.parametrize(

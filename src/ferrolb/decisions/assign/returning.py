@@ -10,7 +10,7 @@ a record; it therefore does not count for an address that another namespace has 
 
 from __future__ import annotations
 
-from collections import OrderedDict, deque
+from collections import Counter, OrderedDict, deque
 from math import inf
 from typing import TYPE_CHECKING, Final
 
@@ -47,7 +47,7 @@ class Returning:
         # the losses of addresses that other Services have taken since, for `ferrolb explain`
         self.taken: deque[Freed] = deque(maxlen=MAX_TAKEN)
         self._records: dict[ServiceKey, tuple[IPAddress, ...]] = {}
-        self._waiting: dict[IPAddress, set[ServiceKey]] = {}
+        self._waiting: dict[IPAddress, Counter[str]] = {}  # how many Services, by namespace
         self.changes = 0
         """A counter that rises with each loss, so callers can detect new ones."""
 
@@ -127,8 +127,10 @@ class Returning:
         if recorded:
             self._records[key] = recorded
         for ip in set(before) ^ set(recorded) if before != recorded else ():
-            waiting = self._waiting.setdefault(ip, set())
-            waiting ^= {key}
+            waiting = self._waiting.setdefault(ip, Counter())
+            waiting[key.namespace] += 1 if ip in recorded else -1
+            if not waiting[key.namespace]:
+                del waiting[key.namespace]
             if not waiting:
                 del self._waiting[ip]
             self._tell(ip)
@@ -156,8 +158,9 @@ class Returning:
 
     def _tell(self, ip: IPAddress) -> None:
         namespaces = self._namespaces_of(ip)
+        waiting = self._waiting.get(ip)
         aside = None
-        if any(not namespaces or key.namespace in namespaces for key in self._waiting.get(ip, ())):
+        if waiting and (not namespaces or any(name in waiting for name in namespaces)):
             aside = AWAITED
         elif namespaces:
             aside = SetAside(namespaces, max(self._lost[ip, key] for key in self._losers[ip]))

@@ -426,6 +426,8 @@ class Occupancy:
         """Put an edited address back into its pool's indexes and counters, or free it if unused."""
         _offer(holder)
         _count(holder, ip, +1)
+        if holder.is_free:
+            self._table.on_freed()
         if holder.is_nobodys:
             del self._holders[ip]
             if holder.place is not None:

@@ -27,6 +27,13 @@ def test_freed_addresses_come_last_and_oldest_first_but_before_the_next_pool():
     assert given == ["10.0.0.2", "10.0.0.3", "10.0.0.1", "10.0.0.0", "10.1.0.0"]
 
 
+def test_an_address_freed_in_one_of_many_full_pools_comes_before_the_next_pool():
+    w = World().set_pools(*(make_pool(f"p{n:02}", f"10.0.0.{n}/32") for n in range(20)))
+    assert given_to(w, *(f"shop/{n}" for n in range(18)))[-1] == "10.0.0.17"
+    w.delete("shop/14").wait(10)
+    assert given_to(w, "blog/a", "blog/b") == ["10.0.0.14", "10.0.0.18"]
+
+
 def test_after_an_hour_a_freed_address_is_like_any_other():
     w = freed_by("shop/a")
     assert given_to(w.wait(3589), "blog/a") == ["10.0.0.1"]

@@ -1,6 +1,7 @@
 """Asks `ferrolb status` and `ferrolb get services` throughout a week, and judges their answers.
 
-- While a Service's clients are served and its Pods are healthy, its state is not a bad one.
+- While a Service's clients are served and its Pods are healthy, its state is not a bad one. Routes
+  that are about to expire, because their speakers have crashed or hang, do not count as serving.
 - No finding blames a healthy node. Maintenance and a cordon are no faults.
 - `ALARM_S` after a speaker has detected a fault that lasts, the headline is not green.
 - Each bad state says why.
@@ -15,6 +16,7 @@ from tests.support.weeks.generator import story_at
 from tests.support.weeks.judge import TICK_S
 from tests.support.weeks.machines import Trouble
 from tests.support.weeks.outcome import Fault
+from tests.support.weeks.story import Kind
 
 from ferrolb.diagnostics.collect import ApiSource, SnapshotReader, read_everything
 from ferrolb.diagnostics.explain import ServiceCounts, Verdicts, cluster_status
@@ -129,7 +131,16 @@ class Onlooker:
         if clients and len(clients.answers) > 1:
             return False
         is_stranded = any(world.machines[node].is_silent for node in workload.listed)
-        return all(way and way <= serving for way in ways) and not is_stranded
+        is_expiring = not clients and all(map(self._has_failed_speaker, world.entrances(workload)))
+        return all(way and way <= serving for way in ways) and not (is_stranded or is_expiring)
+
+    def _has_failed_speaker(self, node):
+        """Return whether a node's routes last only until the router's timer notices a failure."""
+        machine = self._world.machines[node]
+        has_crashed = any(
+            (one.kind, one.target) == (Kind.CRASH, node) for one in self._world.ongoing
+        )
+        return machine.has(Trouble.PAUSED) or (has_crashed and machine.has(Trouble.NO_SPEAKER))
 
     def _is_healthy(self, subject):
         return clock.now() > self._troubled_at.get(subject, -inf) + CALM_S

@@ -1,6 +1,7 @@
 """The memory API server as the commands would see a real one: with times, and the Pods' states."""
 
 from datetime import timedelta
+from functools import cached_property
 
 from msgspec.json import decode, encode
 from tests.fakes.memory_api import merge
@@ -11,6 +12,10 @@ from ferrolb.platform import clock
 
 _INSTALLED = f"{_EPOCH - timedelta(hours=1):%Y-%m-%dT%H:%M:%SZ}"
 """When the objects were created that exist before the programs start."""
+
+INITIAL_DELAY_S = 1
+PROBE_PERIOD_S = 2
+FAILURE_THRESHOLD = 3
 
 
 class ApiView:
@@ -48,19 +53,22 @@ class ApiView:
         self._written.setdefault(uid, {})["status" if is_status else ""] = self._now()
         return stored
 
+    @cached_property
+    def _kubelets(self):
+        """They begin at the first look, when the speakers are ready."""
+        return {name: _Kubelet(self._world, name) for name in self._world.machines}
+
     def follow_kubelets(self):
         """Note what each kubelet has last reported of its speaker; return whether that is news."""
         before = dict(self._pods)
         cluster = self._world.cluster
         for name, machine in self._world.machines.items():
             node = cluster.get(f"Node {name}")
+            pod = self._kubelets[name].speaker_status()
             if node and node["status"]["conditions"][0]["status"] == "Unknown":
                 self._pods[name] = _pod_status(is_running=True, is_ready=True, is_lost=True)
-            elif machine.is_speaker_ending:
-                continue  # it ends sooner than its readiness probe fails
             elif not (machine.is_silent or machine.has(Trouble.NO_KUBELET)):
-                is_running = name in cluster.tasks
-                self._pods[name] = _pod_status(is_running=is_running, is_ready=machine.is_working)
+                self._pods[name] = pod
         changed = [name for name in self._pods if self._pods[name] != before[name]]
         for pod in filter(None, (cluster.get(f"Pod {name}") for name in changed)):
             self._written.setdefault(pod["metadata"]["uid"], {})["status"] = self._now()
@@ -89,6 +97,30 @@ class ApiView:
             status = self._pods[meta["name"]]
             return merge(obj, {"spec": {"containers": [container]}, "status": status})
         return obj
+
+
+class _Kubelet:
+    """Probes the readiness of a speaker that has been ready, with the manifest's timing."""
+
+    def __init__(self, world, name):
+        self._tasks = world.cluster.tasks
+        self._machine = world.machines[name]
+        self._process = self._tasks.get(name)
+        self._probe_at = clock.now()
+        self._failures = 0
+
+    def speaker_status(self):
+        machine = self._machine
+        process = self._process if machine.is_speaker_ending else self._tasks.get(machine.name)
+        if process is not self._process:
+            self._process, self._failures = process, FAILURE_THRESHOLD
+            self._probe_at = clock.now() + INITIAL_DELAY_S
+        if process and clock.now() >= self._probe_at:
+            self._probe_at += PROBE_PERIOD_S
+            health = machine.host.health
+            fails = machine.has(Trouble.PAUSED) or health.missing or health.failures
+            self._failures = self._failures + 1 if fails else 0
+        return _pod_status(is_running=bool(process), is_ready=self._failures < FAILURE_THRESHOLD)
 
 
 def _pod_status(*, is_running, is_ready, is_lost=False):

@@ -56,6 +56,10 @@ EVENTS: Final = {
         "[Another program](switching.md#two-load-balancers) writes the status or the pool "
         "annotation too.",
     ),
+    "StatusRefused": (
+        "Service",
+        "The API server or a webhook refuses to store the address.",
+    ),
     "StatusSettled": ("Service", "No other program has overwritten the status for 15 minutes."),
     "nodeAssigned": ("Service", "A node has begun to announce the address."),
     "notAnnounced": (

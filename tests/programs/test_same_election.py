@@ -214,7 +214,8 @@ async def check_failovers(cluster):
             successor = places[name]["layer2"] if has_pod_for(cluster, name, places) else None
             if not line.startswith("the node with the fewest"):
                 assert line.partition(",")[0] == (successor or "no other node"), name
-            assert successor in {None, *failover["serving"], *failover["notKnown"]}, name
+            able = {*failover["serving"], *failover["notKnown"], *failover["inMaintenance"]}
+            assert successor in {None, *able}, name
         takers = {places[name]["layer2"] for name in places}
         if any(not places[name]["layer2"] for name in lines if is_anywhere(cluster, name)):
             assert {*failover["serving"]} <= {lost, *takers}

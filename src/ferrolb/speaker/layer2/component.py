@@ -194,7 +194,7 @@ class Layer2:
         """At startup, seed the failover state with the nodes that ServiceL2Status objects name."""
         watches = self._shared.watches
         machine = self._speakers.failover.machine
-        machine.services.is_new = self._is_new
+        machine.services.follow_ages(self._is_new)
         for status in watches.l2_statuses.values():
             if status.labels is None or not status.status.node:
                 continue

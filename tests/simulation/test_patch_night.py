@@ -161,6 +161,7 @@ def test_a_cordon_delays_the_warning_of_a_lasting_fault_and_hides_no_alert(tmp_p
     ("is_graceful", "is_cordoned", "state", "age_s", "silent"),
     [
         (True, False, "ContainerCreating", 5, 0),
+        (True, False, "ContainerCreating", 60, 0),
         (False, False, "ContainerCreating", 5, 1),
         (True, True, "ContainerCreating", 5, 1),
         (True, False, "CrashLoopBackOff", 5, 1),
@@ -191,4 +192,4 @@ def test_status_knows_that_routes_outlast_a_graceful_restart(
 
     text = "\n".join(render_text(run_programs(story()), is_wide=True))
     assert f"{silent} not announced" in text
-    assert ("is being replaced" in text) is not bool(silent)
+    assert ("is being replaced" in text) is (age_s == 60)  # only a slow one leaves a doubt

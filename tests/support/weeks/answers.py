@@ -146,12 +146,12 @@ class Onlooker:
         return clock.now() > self._troubled_at.get(subject, -inf) + CALM_S
 
     def _follow_detections(self):
-        """Forget the faults that have ended. Return whether one has just become overdue."""
+        """Forget what has ended, or a cut-off node has seen. Return whether a fault is overdue."""
         now = clock.now()
         for key in list(self._detections):
             witness, lasts, node = key
             machine = self._world.machines[witness]
-            if not lasts(node) or machine.has(Trouble.NO_SPEAKER):
+            if not lasts(node) or machine.has(Trouble.NO_SPEAKER) or machine.is_silent:
                 del self._detections[key]
             elif machine.is_blind:
                 self._detections[key] = now

@@ -29,7 +29,7 @@ class ApiView:
         self._created = {}
         self._written = {}
         """By uid, then by subresource."""
-        self._pods = dict.fromkeys(world.machines, _pod_status(is_running=True, is_ready=True))
+        self._pods = dict.fromkeys(world.machines, _pod_status(_INSTALLED, is_ready=True))
         self.settings = server.settings
         self.stream_lines = server.stream_lines
         server.stores_events = True
@@ -39,18 +39,15 @@ class ApiView:
     def server_time(self):
         return (_EPOCH + timedelta(seconds=clock.now())).replace(microsecond=0)
 
-    def _now(self):
-        return f"{self.server_time:%Y-%m-%dT%H:%M:%SZ}"
-
     def _put_with_time(self, plural, obj):
         meta = obj["metadata"]
         old = self._server.objects[plural].get((meta.get("namespace", ""), meta.get("name")))
         stored = self._put(plural, obj)
         uid = decode(stored)["metadata"]["uid"]
         if old is None:
-            self._created[uid] = self._now()
+            self._created[uid] = _now()
         is_status = old is not None and old.get("status") != obj.get("status")
-        self._written.setdefault(uid, {})["status" if is_status else ""] = self._now()
+        self._written.setdefault(uid, {})["status" if is_status else ""] = _now()
         return stored
 
     @cached_property
@@ -66,12 +63,12 @@ class ApiView:
             node = cluster.get(f"Node {name}")
             pod = self._kubelets[name].speaker_status()
             if node and node["status"]["conditions"][0]["status"] == "Unknown":
-                self._pods[name] = _pod_status(is_running=True, is_ready=True, is_lost=True)
+                self._pods[name] = _pod_status(_INSTALLED, is_ready=True, is_lost=True)
             elif not (machine.is_silent or machine.has(Trouble.NO_KUBELET)):
                 self._pods[name] = pod
         changed = [name for name in self._pods if self._pods[name] != before[name]]
         for pod in filter(None, (cluster.get(f"Pod {name}") for name in changed)):
-            self._written.setdefault(pod["metadata"]["uid"], {})["status"] = self._now()
+            self._written.setdefault(pod["metadata"]["uid"], {})["status"] = _now()
         return bool(changed)
 
     async def get(self, path):
@@ -108,6 +105,7 @@ class _Kubelet:
         self._process = self._tasks.get(name)
         self._probe_at = clock.now()
         self._failures = 0
+        self._started_at = _INSTALLED
 
     def speaker_status(self):
         machine = self._machine
@@ -115,17 +113,25 @@ class _Kubelet:
         if process is not self._process:
             self._process, self._failures = process, FAILURE_THRESHOLD
             self._probe_at = clock.now() + INITIAL_DELAY_S
+            self._started_at = _now()
         if process and clock.now() >= self._probe_at:
             self._probe_at += PROBE_PERIOD_S
             health = machine.host.health
             fails = machine.has(Trouble.PAUSED) or health.missing or health.failures
             self._failures = self._failures + 1 if fails else 0
-        return _pod_status(is_running=bool(process), is_ready=self._failures < FAILURE_THRESHOLD)
+        return _pod_status(
+            self._started_at if process else None, is_ready=self._failures < FAILURE_THRESHOLD
+        )
 
 
-def _pod_status(*, is_running, is_ready, is_lost=False):
+def _now():
+    return f"{_EPOCH + timedelta(seconds=clock.now()):%Y-%m-%dT%H:%M:%SZ}"
+
+
+def _pod_status(started_at, *, is_ready, is_lost=False):
     """A kubelet sets both conditions. For a lost node, Kubernetes changes only `Ready`."""
-    state = {"running": {}} if is_running else {"waiting": {"reason": "ContainerCreating"}}
+    waiting = {"waiting": {"reason": "ContainerCreating"}}
+    state = {"running": {"startedAt": started_at}} if started_at else waiting
     return {
         "containerStatuses": [{"name": "speaker", "state": state}],
         "conditions": [

@@ -77,6 +77,11 @@ ROUTES_MAY_BE_KEPT = NOT_READABLE.variant(
     "run this command again when the speaker is ready",
     concerns=(Kind.NODE,),
 )
+SESSION_NOT_REPORTED_YET = NOT_READABLE.variant(
+    "the speaker has just started, and has not reported its session with {router} yet",
+    "run this command again in a few seconds",
+    concerns=(Kind.NODE, Kind.PEER),
+)
 SESSION_UNKNOWN = NOT_READABLE.variant(
     "the state of the session with {router} is not known; this speaker does not publish it"
 )

@@ -206,9 +206,13 @@ MOVING = Entry(
     Severity.OK,
     (Kind.NODE,),
     "it is just moving to {node:some}",
-    meaning="The address is moving to another node. After 8 s, this becomes `notAnnouncedYet`.",
+    meaning="The address is moving to another node, or its speaker is restarting. A move of over "
+    "8 s becomes `notAnnouncedYet`.",
 )
 SPEAKER_JUST_ENDED = MOVING.variant("the speaker on {node} has just ended, and others take over")
+SPEAKER_REPLACED = MOVING.variant(
+    "the speaker on {node:some} is being replaced; with graceful restart, routers keep its routes"
+)
 
 CONNECTIONS_NOT_KEPT = Entry(
     "connectionsNotKept",

@@ -104,6 +104,8 @@ class Speakers:
         """The members that lack the API server; none unless all members elect by that."""
         self.awaited_until: Mapping[NodeName, float] = {}
         """Until when a failback waits for a speaker that starts, lacks the API, or is unmet."""
+        self.last_return_at = -inf
+        """When some node that was in doubt has last begun to answer echoes again."""
         self._unmet: frozenset[NodeName] = frozenset()
         self._ended_at: dict[NodeName, float] = {}  # of those that the gossip lists as running
         self._kubelet_open_at: dict[NodeName, float] = {}
@@ -201,6 +203,7 @@ class Speakers:
             self._doubted.add(name)
         elif name in self._doubted:
             self._doubted.remove(name)
+            self.last_return_at = now
             if name in self._absences:
                 self._absences[name].reached_at = now
             self.on_heard(name, now=now)

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.forwarding import PodPath, path_through, pod_nodes_of
 from ferrolb.diagnostics.explain.clients import shuts_out
+from ferrolb.diagnostics.explain.finding import age_s
 from ferrolb.diagnostics.explain.gossip import cut_off_nodes, silent_nodes
 from ferrolb.diagnostics.explain.silent_endpoints import stranded_services
 from ferrolb.model import BadAddress, Endpoints, NodeName, ProbeOutcome
@@ -21,6 +22,9 @@ if TYPE_CHECKING:
     from ferrolb.decisions.config import LaneFacts
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import IPAddress, Port, Service
+
+_REPORT_DELAY_S: Final = 4.0
+"""Until speakers report that probes pass again. The API's times are whole seconds."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -104,7 +108,7 @@ class ProbeReports:
             is_pool_silent = bool(port) and self._outcomes[node, pool] == {ProbeOutcome.SILENT}
             if others or is_pool_silent or any(lane.is_exhausted for lane in same):
                 silent.add(node)
-        if silent and self._shuts_out_probers(service, ip):
+        if silent and (self._shuts_out_probers(service, ip) or self._has_just_changed(service)):
             silent.clear()
         return ProbeEvidence(
             answering=frozenset(self._answering_nodes(destination)),
@@ -125,6 +129,12 @@ class ProbeReports:
         return {
             node for lane in lanes for each in lane.silent for node in self._answering_nodes(each)
         }
+
+    def _has_just_changed(self, service: Service) -> bool:
+        """Return whether the reports may be older than a Service's endpoints or its nodes."""
+        snapshot = self._decisions.snapshot
+        ages = (age_s(snapshot, time) for time in snapshot.writes.times(service.key, ()))
+        return any(age is not None and abs(age) < _REPORT_DELAY_S for age in ages)
 
     def _shuts_out_probers(self, service: Service, ip: IPAddress) -> bool:
         return any(

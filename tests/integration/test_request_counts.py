@@ -95,9 +95,9 @@ def test_deleting_one_writes_to_no_other_service(cluster, assigned):
 def test_creating_one_with_policy_local_writes_to_no_other_service(cluster, assigned):
     before = cluster.quiet_writes()
     cluster.apply(service("local", externalTrafficPolicy="Local"))
-    cluster.wait_address("local")
+    cluster.wait_address("local")  # the one just freed, which is then listed as taken
     assert since(cluster, before) == Counter(
-        {"services": 1, STATUS: 1, POOL_STATUS: 1, "events": 1}
+        {"services": 1, STATUS: 1, POOL_STATUS: 1, "events": 1, FREED: 1}
     )
 
 

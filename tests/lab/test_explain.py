@@ -181,7 +181,7 @@ def test_pool_in_the_wrong_namespace(scene):
 def test_request_whose_correction_costs_something(scene):
     scene.apply(scene.lan(), advertisement(), scene.service(annotations={POOL: "lam"}))
     scene.cluster.wait_address(scene.name)
-    scene.repair_with_side_effects('did you mean "lan"?')
+    scene.repair_with_side_effects('did you mean "lan"?', status=0)  # its clients are served
 
 
 def test_sharing_with_different_selectors(scene):

@@ -23,6 +23,21 @@ def test_ordinary_day_passes(day):
     assert answers.faults_of(parse_story(CLUSTER + day)) == {}
 
 
+WEEKS = {
+    "a short cut": "week virtual n1 n2 n3; app a l2 Cluster 10.0.0.109 n2; "
+    "app b bgp Local 10.7.0.86 n2; day; at 0 cut a for 2",
+    "a graceful restart": "week production-metal n1 n2; app b bgp Local 10.7.0.89 n2; day; "
+    "at 0 update n2 for 3",
+    "an owner without the API server": "week production n1 n2 n3; "
+    "app c l2 Local 10.1.0.96 n1 n2 n3; day; at 0 patch all for 6; at 14 api n3 for 20",
+}
+
+
+@pytest.mark.parametrize("week", WEEKS.values(), ids=list(WEEKS))
+def test_served_service_is_not_blamed(week):
+    assert answers.faults_of(parse_story(week)) == {}
+
+
 @pytest.mark.parametrize("seed", range(amount(1, long=100)))
 def test_generated_week_passes(seed):
     assert answers.faults_of(answers.story_at(seed)) == {}

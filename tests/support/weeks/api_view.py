@@ -102,14 +102,16 @@ class _Kubelet:
     def __init__(self, world, name):
         self._tasks = world.cluster.tasks
         self._machine = world.machines[name]
-        self._process = self._tasks.get(name)
+        self._process = self._tasks.get(name, self._machine.is_speaker_ending)
         self._probe_at = clock.now()
         self._failures = 0
         self._started_at = _INSTALLED
 
     def speaker_status(self):
         machine = self._machine
-        process = self._process if machine.is_speaker_ending else self._tasks.get(machine.name)
+        process = self._tasks.get(machine.name)
+        if machine.is_speaker_ending:
+            process = self._process
         if process is not self._process:
             self._process, self._failures = process, FAILURE_THRESHOLD
             self._probe_at = clock.now() + INITIAL_DELAY_S

@@ -7,7 +7,7 @@ import pytest
 
 from ferrolb.decisions.election import MARK, PROTOCOL, Report, with_report
 from ferrolb.platform.telemetry import new_registry
-from ferrolb.speaker.facts.without_api import RECONNECTING_S, SpeakersWithoutApi
+from ferrolb.speaker.facts.without_api import RECONNECTING_S, WARNING_S, SpeakersWithoutApi
 
 WELL = with_report(MARK, Report(protocol=PROTOCOL))
 CUT_OFF = with_report(MARK, Report(protocol=PROTOCOL, has_api=False))
@@ -39,6 +39,8 @@ class Speaker:
 def test_the_warning_begins_late_and_ends_at_once():
     speaker = Speaker(n3=CUT_OFF, without_a_node=CUT_OFF)
     assert (speaker.after(RECONNECTING_S - 1), speaker.reasons) == ((), [])
+    assert (speaker.after(1), speaker.reasons) == (("n3",), [])
+    assert (speaker.after(WARNING_S - RECONNECTING_S - 1), speaker.reasons) == (("n3",), [])
     assert (speaker.after(1), speaker.reasons) == (("n3",), ["speakerLacksAPI"])
     speaker.members.of_working_peers["n3"] = WELL
     assert (speaker.after(0), speaker.reasons) == ((), [])

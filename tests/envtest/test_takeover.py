@@ -370,7 +370,9 @@ def test_overlapping_controllers_that_chose_crosswise_come_to_agree(world):
     world.create("a")
     wait_until("a gets the higher one", lambda: "a" in old.proxy.held)
     new = world.start(duration=NEVER)
-    world.wait_addresses("a", "b")
+    published = world.wait_addresses("a", "b")
     old.proxy.holds_writes = False
-    wait_until("one has given way", lambda: old.count("started") + new.count("started") > 2)
-    wait_until("the addresses differ", lambda: len(set(world.wait_addresses("a", "b"))) == 2)
+    wait_until("the old one has listed again", lambda: old.count("updated service object") == 3)
+    assert world.wait_addresses("a", "b") == published
+    assert len(set(published)) == 2
+    assert old.count("started") == new.count("started") == 1

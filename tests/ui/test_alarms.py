@@ -9,6 +9,7 @@ from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import LabCluster
 from tests.support.repetitions import amount
 from tests.support.serving import running_ui
+from tests.ui.cables import without_cable
 from tests.ui.states import record, recorded
 
 from ferrolb.sandbox import START_S
@@ -92,15 +93,12 @@ def test_a_maintenance_raises_no_alarm(status, cluster):
 
 
 def test_a_cut_cable_is_named_and_its_repair_blames_no_other_node(status, cluster):
-    cluster.lab.fault("port-down", "n1")
-    try:
+    with without_cable(cluster.lab, "n1"):
         wait_announcers(cluster, "n2", "n3")
         expect(status.locator("h1")).to_contain_text("n1", timeout=5000)
         expect(status.locator("h1 .icon")).to_have_class("icon error")
         expect(status.locator("h1")).to_contain_text("n1 has lost the link")
         time.sleep(amount(0, long=20))
-    finally:
-        cluster.lab.heal("port-down", "n1")
     expect(status.locator("h1")).to_have_text(HEALTHY)
     wait_announcers(cluster, "n1", "n2", "n3")
     status.wait_for_timeout(1000 * amount(REPORT_S, long=15))  # for an alarm that must not come

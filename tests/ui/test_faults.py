@@ -13,6 +13,7 @@ from tests.support.lab_cluster import LabCluster, real_options
 from tests.support.lab_router import FAR, ROUTER
 from tests.support.routing import bfd_object, bgp_ad, peer_object
 from tests.support.serving import running_ui
+from tests.ui.cables import without_cable
 from tests.ui.looking import SCREENSHOTS, examine
 
 from ferrolb.sandbox import START_S
@@ -125,11 +126,8 @@ def test_established_bgp_and_bfd_sessions(status):
 
 
 def test_a_lost_cable(status, cluster):
-    cluster.lab.fault("port-down", "n1")
-    try:
+    with without_cable(cluster.lab, "n1"):
         expect_only_n1_and_its_services_at_fault(status, "lost the link")
-    finally:
-        cluster.lab.heal("port-down", "n1")
 
 
 def test_a_node_that_loses_its_cable_and_the_api_server(status, cluster):

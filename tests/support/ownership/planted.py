@@ -80,10 +80,7 @@ class _LateAnnouncer(Announcer):
 
     def __init__(self, **words):
         super().__init__(**words)
-        self._ends = {}
-
-    def withdraw(self, key, *, now):
-        self._ends.setdefault(key, now + 3)
+        self._ends, self._last = {}, {}
 
     def next_deadline(self):
         return min(filter(None, (super().next_deadline(), *self._ends.values())), default=None)
@@ -91,11 +88,16 @@ class _LateAnnouncer(Announcer):
     def frames_to_send(self, *, now):
         for key in [key for key, end in self._ends.items() if end <= now]:
             del self._ends[key]
-            super().withdraw(key, now=now)
+            self._last.pop(key, None)
+            super().announce(key, {}, now=now)
         return super().frames_to_send(now=now)
 
     def announce(self, key, held, *, now):
+        if not held:
+            self._ends.setdefault(key, now + 3)
+            return super().announce(key, self._last.get(key, {}), now=now)
         self._ends.pop(key, None)
+        self._last[key] = held
         return super().announce(key, held, now=now)
 
 
@@ -108,7 +110,9 @@ FAULTS = {
     "a failover takes 5 s": _setting("failover_s", lambda _: 5.0),
     "a restart moves the address": _setting("grace_s", lambda _: 0.0),
     "two nodes answer for 3 s": patch.object(process, "Announcer", _LateAnnouncer),
-    "a former owner goes on answering": _around(Announcer, "withdraw", lambda *_, **__: False),
+    "a former owner goes on answering": _around(
+        Announcer, "announce", lambda real, *args, now: bool(args[-1]) and real(*args, now=now)
+    ),
     "a grace of 10 s": _setting("grace_s", lambda seconds: min(seconds, 10.0)),
     "failover 0.3 s late": _setting("failover_s", lambda seconds: seconds + 0.3),
     "no announcement after withdrawn": _ignoring(Inbox, "_on_entry", Withdrawn),

@@ -45,7 +45,7 @@ def search(entries: Sequence[Entry], text: str) -> list[Entry]:
     found = matching(entries, text)
     text = address or text.strip().lower()
     if _PART_OF_ADDRESS.fullmatch(text):
-        found.sort(key=lambda entry: entry.address_key)
+        found.sort(key=lambda entry: (not entry.addresses, entry.address_key))
     found.sort(key=lambda entry: f" {text} " not in entry.words)
     return [Entry("address", address), *found] if address else found
 

@@ -98,13 +98,18 @@ def test_a_cut_cable_is_named_and_its_repair_blames_no_other_node(status, cluste
         expect(status.locator("h1")).to_contain_text("n1", timeout=5000)
         expect(status.locator("h1 .icon")).to_have_class("icon error")
         expect(status.locator("h1")).to_contain_text("n1 has lost the link")
+        during_failover = recorded(status)
+        record(status)
         time.sleep(amount(0, long=20))
     expect(status.locator("h1")).to_have_text(HEALTHY)
     wait_announcers(cluster, "n1", "n2", "n3")
     status.wait_for_timeout(1000 * amount(REPORT_S, long=15))  # for an alarm that must not come
-    states = recorded(status)
-    assert [one for one in states if re.search(r"\bn[23]\b", one.headline + one.findings)] == []
-    assert {one.services for one in states} == {"30 announced"}
+    afterwards = recorded(status)
+    texts = [one.headline + one.findings for one in (*during_failover, *afterwards)]
+    assert [text for text in texts if re.search(r"\bn[23]\b", text)] == []
+    # Until the failover time is over, n1 has addresses that no client reaches.
+    assert all("n1" in one.findings for one in during_failover if one.services != "30 announced")
+    assert {one.services for one in afterwards} == {"30 announced"}
 
 
 def test_moves_are_complete_when_the_api_server_is_back(page, ui, cluster):

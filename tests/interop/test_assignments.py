@@ -12,6 +12,7 @@ FerroLB has applied delayed changes, then compares the assigned addresses.
 import asyncio
 import os
 from collections import Counter, defaultdict
+from dataclasses import replace
 from ipaddress import ip_address
 from itertools import permutations
 from pathlib import Path
@@ -189,7 +190,7 @@ class Sequence:
             world = World(services={make_key(name): services[make_key(name)] for name in kept})
             world.configure(self.world.pools)
             for name in order:
-                world.apply(services[make_key(name)])
+                world.apply(replace(services[make_key(name)], own_pool=None))
             results.append(addresses(world))
         return results
 

@@ -30,6 +30,8 @@ WEEKS = {
     "at 0 update n2 for 3",
     "an owner without the API server": "week production n1 n2 n3; "
     "app c l2 Local 10.1.0.96 n1 n2 n3; day; at 0 patch all for 6; at 14 api n3 for 20",
+    "a reporter that reboots": "week defaults n1 n2; app a l2 Local 10.0.0.112 n1 n2 pre-stop=3; "
+    "day; at 0 api a for 3; at 2 patch n1 for 6",
 }
 
 

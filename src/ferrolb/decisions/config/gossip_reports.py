@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Iterator, Mapping
     from datetime import datetime
 
     from ferrolb.decisions.config.facts import NodeFacts, UnreachedFacts
@@ -66,7 +66,7 @@ def gossip_gaps(facts: Mapping[str, NodeFacts], now: datetime | None = None) -> 
         (node, unreached.node) for node, unreached in reports if unreached.node not in silent
     )
     running = facts.keys() - silent
-    without_api = _nodes_without_api(facts[node] for node in running) - silent
+    without_api = _nodes_without_api({node: facts[node] for node in running}, now) - silent
     paths = (
         path for node in running - without_api - outdated for path in _filtered_paths(facts[node])
     )
@@ -89,17 +89,28 @@ def _is_disproved(
     claim: UnreachedFacts, own: NodeFacts, other: NodeFacts, now: datetime | None
 ) -> bool:
     """Return whether a speaker that is said to be gone has written a report since, and lately."""
-    is_later = other.written > (claim.since or own.written)
-    is_recent = (now or own.written) - other.written < _ALIVE
-    return (claim.was_member or claim.is_node_silent) and is_later and is_recent
+    is_gone = claim.was_member or claim.is_node_silent
+    return is_gone and _has_written(other, since=claim.since or own.written, now=now or own.written)
 
 
-def _nodes_without_api(reports: Iterable[NodeFacts]) -> frozenset[str]:
-    """Read the newest report first: a speaker that it names could not take back its own."""
+def _has_written(report: NodeFacts, *, since: datetime, now: datetime) -> bool:
+    return report.written > since and now - report.written < _ALIVE
+
+
+def _nodes_without_api(facts: Mapping[str, NodeFacts], now: datetime | None) -> frozenset[str]:
+    """Read the newest report first: a speaker that it names could not take back its own.
+
+    Nor can a reporter that has ended, so a later write of the named speaker disproves the claim.
+    """
     found: set[str] = set()
-    for own in sorted(reports, key=lambda own: (own.written, own.node), reverse=True):
+    for own in sorted(facts.values(), key=lambda own: (own.written, own.node), reverse=True):
         if own.gossip and own.node not in found:
-            found.update(own.gossip.nodes_without_api)
+            found.update(
+                node
+                for node in own.gossip.nodes_without_api
+                if node not in facts
+                or not _has_written(facts[node], since=own.written, now=now or own.written)
+            )
     return frozenset(found)
 
 

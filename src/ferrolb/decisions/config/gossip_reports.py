@@ -34,7 +34,8 @@ class GossipGaps:
     silent: frozenset[str]
     """Nodes that are probably dead: other speakers have lost contact with them.
 
-    A node that itself reports unreachable speakers is alive, and so is not among them.
+    A node that itself reports unreachable speakers is alive, and so is not among them, unless
+    its report is older than its absence and concerns only third nodes.
     """
     dead: frozenset[str] = frozenset()
     """Those of `silent` whose kernel does not answer either."""
@@ -59,9 +60,16 @@ def gossip_gaps(facts: Mapping[str, NodeFacts], now: datetime | None = None) -> 
         for node, other in reports
         if other.node not in reporting and _is_disproved(other, facts[node], facts[other.node], now)
     )
+    pairs = {(node, other.node) for node, other in reports}
+    alive = reporting.intersection(
+        other.node
+        for node, other in reports
+        if (other.node, node) in pairs
+        or facts[other.node].written >= (other.since or facts[node].written)
+    )
     reports = [(node, other) for node, other in reports if node not in outdated]
-    dead = frozenset(each.node for _, each in reports if each.is_node_silent) - reporting
-    silent = dead.union(each.node for _, each in reports if each.was_member) - reporting
+    dead = frozenset(each.node for _, each in reports if each.is_node_silent) - alive
+    silent = dead.union(each.node for _, each in reports if each.was_member) - alive
     blocked = sorted(
         (node, unreached.node) for node, unreached in reports if unreached.node not in silent
     )

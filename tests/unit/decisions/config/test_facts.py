@@ -91,3 +91,10 @@ def test_a_later_report_disproves_a_death_only_for_a_while():
     soon, late = (gossip_gaps(reports, NOON + timedelta(seconds=age)) for age in (10, 30))
     assert (soon.silent, soon.outdated) == (set(), {"a"})
     assert (late.silent, late.outdated) == ({"b"}, set())
+
+
+def test_an_old_report_about_a_third_node_is_no_sign_of_life():
+    later = NOON + timedelta(seconds=5)
+    misses_b = facts(written=later, unreached=missing("b").unreached)
+    gaps = gossip_gaps({"a": misses_b, "b": missing("c"), "c": facts()})
+    assert (gaps.blocked, gaps.silent) == ((), {"b", "c"})

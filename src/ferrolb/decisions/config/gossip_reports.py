@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
     from datetime import datetime
 
     from ferrolb.decisions.config.facts import NodeFacts, UnreachedFacts
@@ -34,8 +34,8 @@ class GossipGaps:
     silent: frozenset[str]
     """Nodes that are probably dead: other speakers have lost contact with them.
 
-    A node that itself reports unreachable speakers is alive, and so is not among them, unless
-    its report is older than its absence and concerns only third nodes.
+    A node that itself reports unreachable speakers is not among them, if that report is a sign of
+    life. An earlier report about a third node is none.
     """
     dead: frozenset[str] = frozenset()
     """Those of `silent` whose kernel does not answer either."""
@@ -60,13 +60,7 @@ def gossip_gaps(facts: Mapping[str, NodeFacts], now: datetime | None = None) -> 
         for node, other in reports
         if other.node not in reporting and _is_disproved(other, facts[node], facts[other.node], now)
     )
-    pairs = {(node, other.node) for node, other in reports}
-    alive = reporting.intersection(
-        other.node
-        for node, other in reports
-        if (other.node, node) in pairs
-        or facts[other.node].written >= (other.since or facts[node].written)
-    )
+    alive = reporting & _with_signs_of_life(reports, facts)
     reports = [(node, other) for node, other in reports if node not in outdated]
     dead = frozenset(each.node for _, each in reports if each.is_node_silent) - alive
     silent = dead.union(each.node for _, each in reports if each.was_member) - alive
@@ -88,6 +82,19 @@ def gossip_gaps(facts: Mapping[str, NodeFacts], now: datetime | None = None) -> 
     )
 
 
+def _with_signs_of_life(
+    reports: Sequence[tuple[str, UnreachedFacts]], facts: Mapping[str, NodeFacts]
+) -> set[str]:
+    """Return the missed nodes that miss the reporter too, or have written since they are missed."""
+    pairs = {(node, claim.node) for node, claim in reports}
+    return {
+        claim.node
+        for node, claim in reports
+        if (claim.node, node) in pairs
+        or facts[claim.node].written >= (claim.since or facts[node].written)
+    }
+
+
 def _concerns_this_run(claim: UnreachedFacts, own: NodeFacts, other: NodeFacts) -> bool:
     """Return False for a speaker that was missed before its start, and may not have joined yet."""
     return other.started <= max(claim.since or own.written, own.written - _ALIVE)
@@ -106,9 +113,10 @@ def _has_written(report: NodeFacts, *, since: datetime, now: datetime) -> bool:
 
 
 def _nodes_without_api(facts: Mapping[str, NodeFacts], now: datetime | None) -> frozenset[str]:
-    """Read the newest report first: a speaker that it names could not take back its own.
+    """Return the speakers that are said to lack the API server, and have not written since.
 
-    Nor can a reporter that has ended, so a later write of the named speaker disproves the claim.
+    The reporter may have ended, and so cannot take its claim back. Nor can a speaker without the
+    API server, so the newest report is read first.
     """
     found: set[str] = set()
     for own in sorted(facts.values(), key=lambda own: (own.written, own.node), reverse=True):

@@ -7,6 +7,7 @@ import pytest
 
 from ferrolb.decisions.config import (
     ConfigurationResult,
+    GossipFacts,
     NodeFacts,
     QuestionFacts,
     SessionFacts,
@@ -98,3 +99,30 @@ def test_an_old_report_about_a_third_node_is_no_sign_of_life():
     misses_b = facts(written=later, unreached=missing("b").unreached)
     gaps = gossip_gaps({"a": misses_b, "b": missing("c"), "c": facts()})
     assert (gaps.blocked, gaps.silent) == ((), {"b", "c"})
+
+
+def test_a_later_report_about_a_third_node_is_a_sign_of_life():
+    later = NOON + timedelta(seconds=5)
+    misses_c = facts(written=later, unreached=missing("c").unreached)
+    gaps = gossip_gaps({"a": missing("b"), "b": misses_c, "c": facts()})
+    assert (gaps.blocked, gaps.silent) == ((("a", "b"),), {"c"})
+
+
+def test_nodes_that_miss_each_other_are_alive_whichever_wrote_first():
+    later = NOON + timedelta(seconds=5)
+    misses_b = facts(written=later, unreached=missing("b").unreached)
+    gaps = gossip_gaps({"a": misses_b, "b": missing("a")})
+    assert (gaps.blocked, gaps.silent) == ((("a", "b"), ("b", "a")), set())
+
+
+@pytest.mark.parametrize(
+    ("written_s", "now_s", "lacking"),
+    [(-1, 10, {"b"}), (1, 10, set()), (1, 30, {"b"})],
+    ids=["wrote before", "has written since", "wrote long ago"],
+)
+def test_only_a_recent_later_report_disproves_a_lack_of_the_api_server(written_s, now_s, lacking):
+    reports = {
+        "a": facts(node="a", gossip=GossipFacts(port=7946, nodes_without_api=("b",))),
+        "b": facts(node="b", written=NOON + timedelta(seconds=written_s)),
+    }
+    assert gossip_gaps(reports, NOON + timedelta(seconds=now_s)).without_api == lacking

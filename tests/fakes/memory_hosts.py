@@ -77,8 +77,8 @@ class Host:
         self.has_healthy_proxy = True
         self.has_net_admin = True
         self.rp_filter = 0
-        self.source_filters = set()
-        """The names of the interfaces from which the switch takes no foreign source address."""
+        self.proxy_mode = "nftables"
+        self.drops_tunnel = False
         self.ports = {KUBELET_PORT}
         self.refused_sockets = set()
         """The names of interfaces on which no packet socket can be opened."""
@@ -87,7 +87,7 @@ class Host:
         # What its program has opened or written
         self.sockets = []
         self.rules = {}
-        self.monitor = self.gossip = self.streams = self.bfd = self.source_probes = None
+        self.monitor = self.gossip = self.streams = self.bfd = None
         self.health = self.registry = self.webhooks = self.bgp_status = self.bgp_listener = None
         self.interfaces = {}
         self.segments = {}
@@ -130,9 +130,20 @@ class Host:
         is_reached = ip in self.network.strangers and self.plugged()
         return self.network.routers.get(ip) if is_reached else None
 
+    def tunnel_to(self, end):
+        """Return the host whose rules get this one's packets to an end of the tunnel, if any."""
+        own, other = self.rules.get("connections"), self._reach_by_kernel(end.ip)
+        if not (own and other) or end not in own.ends or self.drops_tunnel or other.drops_tunnel:
+            return None
+        theirs = other.rules.get("connections")
+        return other if theirs and theirs.own == end else None
+
     def reach(self, ip):
-        """Return the host that gets this one's packets to an address, if any."""
-        if self.is_killed or self.awaits_arp or not self.plugged():
+        """Return the host that gets its program's packets to an address, if any."""
+        return None if self.is_killed else self._reach_by_kernel(ip)
+
+    def _reach_by_kernel(self, ip):
+        if self.awaits_arp or not self.plugged():
             return None
         for one in self.interfaces.values() if self.blocked_ports else ():
             if one.name in self.blocked_ports and any(ip in subnet for subnet in one.subnets):

@@ -24,7 +24,8 @@ def normalise(
     """Rewrite Go-style arguments as click expects them; what is not known is left as it is.
 
     `flags` are the names of all long options without dashes, `booleans` those without a value:
-    `--x=false` drops the option, `--x=true` leaves it bare. Everything behind `--` is kept.
+    `--x=true` leaves it bare, and `--x=false` becomes `--no-x`, or is dropped if that is unknown.
+    Everything behind `--` is kept.
 
     Raises:
         GoFlagError: a boolean flag with a value that is no boolean.
@@ -44,6 +45,8 @@ def normalise(
             result.append(f"--{name}")
         elif is_set is None:
             raise GoFlagError(f"invalid boolean value {value!r} for -{name}: use true or false")
+        elif f"no-{name}" in known:
+            result.append(f"--no-{name}")
     return result
 
 
@@ -103,7 +106,11 @@ class GoCommand(click.Command):
     @override
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         options = [param for param in self.params if isinstance(param, click.Option)]
-        flags = [(opt.removeprefix("--"), param) for param in options for opt in param.opts]
+        flags = [
+            (opt.removeprefix("--"), param)
+            for param in options
+            for opt in (*param.opts, *param.secondary_opts)
+        ]
         try:
             rewritten = normalise(
                 args,

@@ -158,6 +158,8 @@ class Service:
     selector: tuple[tuple[str, str], ...] = ()
     """`spec.selector`, sorted by key."""
     ports: tuple[Port, ...] = ()
+    has_flows: bool = False
+    """Whether a port has UDP or SCTP, which no move keeps. An election counts its sharers' too."""
     ingress: tuple[Ingress, ...] = ()
     """`status.loadBalancer.ingress`. We write IPv4 first, and within a family the oldest first."""
     own_pool: OwnPool | None = None

@@ -147,12 +147,12 @@ def pods_not_reached() -> EventNote:
 def needless_failover(
     node: NodeName, *, silent_s: float, failover_s: float, has_kept_connections: bool = False
 ) -> EventNote:
-    """Return the warning that a node has returned soon after its addresses have moved."""
+    """Return the event for a node that has returned soon after its addresses have moved."""
     harm = (
         "but its TCP connections were kept" if has_kept_connections else "which breaks connections"
     )
     return EventNote(
-        EventType.WARNING,
+        EventType.NORMAL if has_kept_connections else EventType.WARNING,
         "needlessFailover",
         f"{node} was silent for {silent_s:g} s and returned without a restart. Its addresses had "
         f"moved after its failover time of {failover_s:g} s, {harm}. If such "

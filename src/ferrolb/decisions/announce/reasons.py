@@ -42,7 +42,7 @@ class Impairment(IntEnum):
     RECOVERING = auto()
     """The node has lost the address by the forwarding check, and has not passed it for long."""
     CORDONED = auto()
-    """The node is cordoned, and all speakers have `--cordon-is-maintenance`."""
+    """The node is cordoned, and the move is harmless, or speakers have the flag for that."""
     MAINTENANCE = auto()
     PLUGIN_RESTARTING = auto()
     """The node's network plugin restarts. It does not count for what the node announces already."""

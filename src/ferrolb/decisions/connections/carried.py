@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import Condition
@@ -16,6 +17,9 @@ DRAINED_CONDITION: Final = "ferrolb.io/drained"
 
 LINGER_S: Final = 5.0
 """Seconds after an address moves during which its old node may still get new connections."""
+
+DRAIN_S: Final = 3600.0
+"""Without a limit, `drained` waits so long for connections. Abandoned ones last for days."""
 
 
 @dataclass(slots=True)
@@ -31,13 +35,14 @@ class Carried:
     connections have ended or `limit_s` has passed.
     """
 
-    def __init__(self, *, limit_s: float) -> None:
+    def __init__(self, *, limit_s: float = inf) -> None:
         self._limit_s = limit_s
+        self._drain_s = DRAIN_S if limit_s == inf else limit_s
+        self._now = -inf
         self._announced: frozenset[IPAddress] = frozenset()
         self._unannounced: frozenset[IPAddress] = frozenset()
         self._former: dict[IPAddress, _Former] = {}
         self._resumed_at: float | None = None
-        self._is_settled = False
 
     @property
     def addresses(self) -> frozenset[IPAddress]:
@@ -55,17 +60,27 @@ class Carried:
         return frozenset(self._former)
 
     @property
+    def last_loss_at(self) -> float:
+        """When the latest of those was withdrawn."""
+        return max((former.since for former in self._former.values()), default=-inf)
+
+    @property
+    def has_deadlines(self) -> bool:
+        """Whether time alone can change the addresses or the condition."""
+        return bool(self._former) or not self._is_settled
+
+    @property
+    def _is_settled(self) -> bool:
+        return self._resumed_at is not None and self._now - self._resumed_at >= LINGER_S
+
+    @property
     def connections(self) -> int:
         """The latest count of open connections to addresses that this node no longer announces."""
         return sum(former.connections for former in self._former.values())
 
-    def resume(self, counts: Mapping[IPAddress, int], *, now: float) -> None:
-        """Record, by address, the open connections that this node has when its speaker starts.
-
-        The addresses count as withdrawn at `now`, so their connections get another `limit_s` to
-        end.
-        """
-        self._former |= {ip: _Former(now, count) for ip, count in counts.items() if count}
+    def resume(self, addresses: Iterable[IPAddress], *, now: float) -> None:
+        """Take over the addresses that the previous speaker has carried, as withdrawn at `now`."""
+        self._former |= {ip: _Former(now) for ip in addresses}
         self._resumed_at = now
 
     def on_announced(
@@ -86,7 +101,7 @@ class Carried:
             for ip, former in self._former.items()
             if ip not in self._announced and now - former.since < self._limit_s
         }
-        self._is_settled = self._resumed_at is not None and now - self._resumed_at >= LINGER_S
+        self._now = now
 
     def on_counts(self, counts: Mapping[IPAddress, int], *, began: float) -> None:
         """Update the number of open connections to each address that this node has withdrawn.
@@ -109,7 +124,7 @@ class Carried:
             reason, message = "Announcing", "this node announces addresses"
         elif not self._is_settled:
             reason, message = "Starting", "the speaker has just started"
-        elif self._former:
+        elif self._now - self.last_loss_at < self._drain_s:
             reason, message = "Carrying", "connections to former addresses may still be open"
         else:
             return Condition(type=DRAINED_CONDITION, is_true=True, reason="Drained")

@@ -1,8 +1,8 @@
 """Decides once for all the addresses of a failing node that would go the same way.
 
-Services form a *batch* if they have the same owner, the same successors up to this node, and the
-same interfaces. Only the first, the *representative*, is evaluated while the owner fails. It goes
-through the doubt, the turns, the witness and the veto by the ordinary rules.
+Services form a *batch* if they have the same owner, and the same successors up to this node,
+interfaces and failover time. Only the first, the *representative*, is evaluated while the owner
+fails. It goes through the doubt, the turns, the witness and the veto by the ordinary rules.
 
 When it takes its address, it takes some more of the batch along, by their `forecast`. The next
 Service then represents the rest. So each piece of a takeover begins with an evaluation, which
@@ -57,6 +57,7 @@ class _Likeness(NamedTuple):
     pool: PoolName | None
     advertisements: tuple[str, ...]
     subnets: tuple[IPNetwork, ...]
+    has_flows: bool
 
 
 @dataclass(slots=True)
@@ -190,7 +191,7 @@ class Batches:
             return None
         names = tuple(each.name for each in forecast.advertisements)
         subnets = (net for ip in announcement.addresses for net in failure.subnets if ip in net)
-        return _Likeness(line, forecast.pool, names, tuple(subnets))
+        return _Likeness(line, forecast.pool, names, tuple(subnets), forecast.has_flows)
 
     def _is_unchanged(self, announcement: Announcement) -> bool:
         """Return whether nothing has happened to an address itself since its forecast."""

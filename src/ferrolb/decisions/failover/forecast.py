@@ -59,6 +59,7 @@ def forecast_of(
         pool=election.pool,
         advertisements=election.advertisements,
         is_pinned=should_pin(ctx, ev, election),
+        has_flows=ev.service.has_flows,
     )
 
 

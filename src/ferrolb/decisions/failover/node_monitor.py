@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from itertools import chain, islice
 from typing import TYPE_CHECKING
 
@@ -76,16 +77,19 @@ class NodeMonitor:
         self._pending.must_review |= nodes != self._carriers
         self._carriers = nodes
 
-    def silence_report(self) -> SilenceReport:
+    def silence_report(self, *, has_flows: bool) -> SilenceReport:
         """Return which nodes of `watch_also` this speaker watches and misses.
+
+        `has_flows` chooses the failover time, as for an address.
 
         If this node is cut off, others name it after its own failover time. So by then it must
         name them, even if their time is longer.
         """
         echoes = self._echoes
         watched = self._also_watched.intersection(self.watched)
-        silent = watched & echoes.dead
-        own_s = echoes.failover_s_of(self._node)
+        health = partial(echoes.health, has_flows=has_flows)
+        silent = frozenset(n for n in watched if health(EchoTarget(n)) is Reachability.DEAD)
+        own_s = echoes.failover_s_of(self._node, has_flows=has_flows)
         named = silent.union(name for name in watched if echoes.is_missed_for(name, own_s))
         return SilenceReport(named, frozenset(filter(self._is_confirmed, silent)))
 

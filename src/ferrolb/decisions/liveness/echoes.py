@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from enum import IntEnum
 from math import inf
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from ferrolb.model.deadlines import DueQueue, earliest
 from ferrolb.protocols.arp_ndp import WINDOW_S
@@ -96,6 +96,13 @@ class Reachability(IntEnum):
     DEAD = 3
 
 
+class FailoverTimeOf(Protocol):
+    """Returns how long a node may be silent before it counts as dead."""
+
+    def __call__(self, node: NodeName, /, *, has_flows: bool = False) -> float:
+        """With `has_flows`, return the time for what a move would break, such as UDP."""
+
+
 class Contact(NamedTuple):
     """Whether this speaker reaches a node, and whether others do."""
 
@@ -124,6 +131,8 @@ class _Watched:
     sent_at: float = -inf
     answered_at: float = -inf
     health: Reachability = Reachability.REACHABLE
+    flow_health: Reachability = Reachability.REACHABLE
+    """The same for addresses with UDP or SCTP, which may wait longer."""
     reported_at: float = -inf
     has_echo: bool = False
     """Whether the latest ICMP echo itself was answered."""
@@ -179,7 +188,7 @@ def _beat_s(failover_s: float) -> float:
 class EchoMonitor:
     """Schedules ICMP echoes to nodes, and rates their health. `now` is monotonic seconds."""
 
-    def __init__(self, failover_s_of: Callable[[NodeName], float], *, now: float) -> None:
+    def __init__(self, failover_s_of: FailoverTimeOf, *, now: float) -> None:
         self.failover_s_of: Final = failover_s_of
         self._started_at = now
         self._watched: dict[EchoTarget, _Watched] = {}
@@ -193,7 +202,7 @@ class EchoMonitor:
         self.contradictions: list[tuple[NodeName, NodeName]] = []
         """Pairs of a speaker to tell, and the node that answers here; the caller empties it."""
         self.dead: set[NodeName] = set()
-        """The nodes that count as dead: they have answered no ICMP echo for the failover time."""
+        """The nodes that count as dead: they have answered no echo for their shorter time."""
         self.changed: list[EchoTarget] = []
         """The pinged nodes whose health has changed; the caller empties the list."""
 
@@ -240,14 +249,14 @@ class EchoMonitor:
         known = {*self._reported_since, *(target.node for target in self._watched)}
         return {node for node in known if self.health(EchoTarget(node))}
 
-    def health(self, target: EchoTarget) -> Reachability:
+    def health(self, target: EchoTarget, *, has_flows: bool = False) -> Reachability:
         """Return a node's health, judged by its replies to this speaker's ICMP echoes.
 
         A node that this speaker does not ping is SUSPECT if another speaker reports it as silent,
         and otherwise REACHABLE.
         """
-        if target in self._watched:
-            return self._watched[target].health
+        if watched := self._watched.get(target):
+            return watched.flow_health if has_flows else watched.health
         return Reachability.SUSPECT if self.is_reported(target) else Reachability.REACHABLE
 
     def contact(self, target: EchoTarget) -> Contact:
@@ -278,9 +287,9 @@ class EchoMonitor:
             return False
         return watched.misses >= MISSES and watched.sent_at - watched.since >= seconds
 
-    def has_long_lead(self, node: NodeName) -> bool:
+    def has_long_lead(self, node: NodeName, *, has_flows: bool = False) -> bool:
         """Return whether another node is silent too, and the failover time has room for that."""
-        return self.failover_s_of(node) > LONG_LEAD_S and any(
+        return self.failover_s_of(node, has_flows=has_flows) > LONG_LEAD_S and any(
             target.node != node and watched.health is not Reachability.REACHABLE
             for target, watched in self._watched.items()
         )
@@ -297,7 +306,7 @@ class EchoMonitor:
             if target.address is None and watched.lacks_echo
         )
 
-    def segment_health(self, target: EchoTarget) -> Reachability:
+    def segment_health(self, target: EchoTarget, *, has_flows: bool = False) -> Reachability:
         """Return a node's health at one of its addresses; REACHABLE if that may be filtered."""
         watched = self._watched.get(target)
         if watched is None or not watched.is_proven:
@@ -305,7 +314,7 @@ class EchoMonitor:
         node = self._watched.get(EchoTarget(target.node))
         if node is not None and node.reached_by:
             return Reachability.REACHABLE
-        return watched.health
+        return self.health(target, has_flows=has_flows)
 
     def on_reply(self, target: EchoTarget, *, is_echo: bool, now: float) -> None:
         """Mark a node as alive: it has answered an ICMP echo, or else at the gossip's port."""
@@ -482,13 +491,15 @@ class EchoMonitor:
         is_new = now < self._started_at + self.failover_s_of(node)
         return now - for_s if is_new and now - for_s < self._started_at else now
 
-    def _judge(self, node: NodeName, watched: _Watched) -> Reachability:
+    def _judge(self, node: NodeName, watched: _Watched, *, has_flows: bool = False) -> Reachability:
         if watched.misses < DOUBT_MISSES or watched.reached_by:
             return Reachability.REACHABLE
-        remaining_s = self.failover_s_of(node) - (watched.sent_at - watched.since)
+        remaining_s = self.failover_s_of(node, has_flows=has_flows) - (
+            watched.sent_at - watched.since
+        )
         if watched.misses >= MISSES and remaining_s <= 0:
             return Reachability.DEAD
-        lead_s = LONG_LEAD_S if self.has_long_lead(node) else LEAD_S
+        lead_s = LONG_LEAD_S if self.has_long_lead(node, has_flows=has_flows) else LEAD_S
         return Reachability.FAILING if remaining_s <= lead_s else Reachability.SUSPECT
 
     def _pause_s(self, node: NodeName, watched: _Watched, now: float) -> float:
@@ -503,9 +514,10 @@ class EchoMonitor:
 
     def _set_health(self, target: EchoTarget, health: Reachability) -> None:
         watched = self._watched[target]
-        if health is watched.health:
+        flow_health = health and min(health, self._judge(target.node, watched, has_flows=True))
+        if health is watched.health and flow_health is watched.flow_health:
             return
-        watched.health = health
+        watched.health, watched.flow_health = health, flow_health
         self.changed.append(target)
         if target.address is not None:
             return

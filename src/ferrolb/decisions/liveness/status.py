@@ -15,17 +15,19 @@ question of `witnesses`.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import lru_cache
 from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.election import read_report
 from ferrolb.decisions.liveness.echoes import EchoMonitor, EchoTarget, Reachability
 from ferrolb.decisions.liveness.speakers import NO_GRACE, Speakers, SpeakerState
-from ferrolb.decisions.liveness.times import MAX_FAILOVER_S, PHYSICAL_FAILOVER_S
+from ferrolb.decisions.liveness.times import MAX_FAILOVER_S, PHYSICAL_FAILOVER_S, FailoverTimes
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Set
 
+    from ferrolb.decisions.election import Report
     from ferrolb.model import NodeName
     from ferrolb.protocols.records import Facts
 
@@ -67,6 +69,11 @@ class NodeStatus:
         return now >= self.grace_end or self.kernel is not Reachability.REACHABLE
 
 
+@lru_cache(maxsize=64)
+def _within_limits(*seconds: float) -> FailoverTimes:
+    return FailoverTimes(*(min(max(each, PHYSICAL_FAILOVER_S), MAX_FAILOVER_S) for each in seconds))
+
+
 class Liveness:
     """The failure detector of the speaker on `node`. `now` is monotonic seconds."""
 
@@ -87,13 +94,22 @@ class Liveness:
         self.echoes: Final = EchoMonitor(self.failover_s_of, now=now)
         self._unanswered: Set[NodeName] = frozenset()
 
-    def failover_s_of(self, node: NodeName) -> float:
-        """Return how long a node may be silent before it counts as dead."""
-        report = read_report(self._facts[node].metadata) if node in self._facts else None
+    def failover_s_of(self, node: NodeName, *, has_flows: bool = False) -> float:
+        """Return how long a node may be silent before it counts as dead; see `times`."""
+        report = self._report_of(node)
+        is_harmless = report is not None and report.is_move_harmless and not has_flows
+        times = self.times_of(node)
+        return times.short_s if is_harmless or self.speakers.has_ended(node) else times.long_s
+
+    def times_of(self, node: NodeName) -> FailoverTimes:
+        """Return the failover times that a node has published, within their limits."""
+        report = self._report_of(node)
         if report is None or report.failover_s is None:
-            return self._failover_s
-        short_s = report.short_failover_s if self.speakers.has_ended(node) else None
-        return min(max(short_s or report.failover_s, PHYSICAL_FAILOVER_S), MAX_FAILOVER_S)
+            return FailoverTimes.fixed(self._failover_s)
+        return _within_limits(report.failover_s, report.short_failover_s or report.failover_s)
+
+    def _report_of(self, node: NodeName) -> Report | None:
+        return read_report(self._facts[node].metadata) if node in self._facts else None
 
     def expected_back(self, *, now: float) -> dict[NodeName, float]:
         """Return the nodes whose speaker restarts or lacks the API server, and their deadlines."""
@@ -108,10 +124,15 @@ class Liveness:
         ends = (self.echoes.missed_since(node) + self.failover_s_of(node) for node in dead)
         return max(ends, default=-inf)
 
-    def are_failing_together(self, owner: NodeName, others: Iterable[NodeName]) -> bool:
+    def are_failing_together(
+        self, owner: NodeName, others: Iterable[NodeName], *, has_flows: bool
+    ) -> bool:
         """Return whether these nodes fail along with an owner whose probes begin early."""
-        healths = (self.echoes.health(EchoTarget(node)) for node in (owner, *others))
-        return self.echoes.has_long_lead(owner) and min(healths) >= Reachability.FAILING
+        healths = (
+            self.echoes.health(EchoTarget(node), has_flows=has_flows) for node in (owner, *others)
+        )
+        has_room = self.echoes.has_long_lead(owner, has_flows=has_flows)
+        return has_room and min(healths) >= Reachability.FAILING
 
     def on_ports(self, has_answered: Mapping[NodeName, bool]) -> None:
         """Record whether any TCP port has answered, of each node whose speaker has vanished."""
@@ -144,14 +165,19 @@ class Liveness:
         return self.speakers.running - self.echoes.dead
 
     def status(
-        self, node: NodeName, segments: Iterable[EchoTarget] = (), *, now: float
+        self,
+        node: NodeName,
+        segments: Iterable[EchoTarget] = (),
+        *,
+        has_flows: bool = False,
+        now: float,
     ) -> NodeStatus:
-        """Return whether a node can keep its addresses.
+        """Return whether a node can keep its addresses: those with only TCP, unless `has_flows`.
 
         If its speaker is down, also use the pings on `segments`.
         """
         speakers = self.speakers
-        kernel = self.echoes.health(EchoTarget(node))
+        kernel = self.echoes.health(EchoTarget(node), has_flows=has_flows)
         unreachable = f"no speaker reaches {node} by ICMP echo or at the gossip's port"
         if node in speakers.running:
             reason = unreachable if kernel else ""
@@ -161,7 +187,8 @@ class Liveness:
         if self.is_shutting_down(node):
             grace_end = NO_GRACE
             cause = "its kubelet has stopped"
-        health = max((kernel, *map(self.echoes.segment_health, segments)))
+        on_segments = (self.echoes.segment_health(each, has_flows=has_flows) for each in segments)
+        health = max((kernel, *on_segments))
         state = speakers.state(node, now=now)
         absence = "is not heard" if state is SpeakerState.UNHEARD else "has ended"
         reason = f"the speaker of {node} {absence}"

@@ -9,11 +9,11 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.decisions.liveness.echoes import BEAT_S, EchoTarget, Reachability
+from ferrolb.decisions.liveness.echoes import BEAT_S, EchoTarget
 from ferrolb.decisions.liveness.times import RECONNECT_S
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Set
+    from collections.abc import Callable, Iterable, Mapping, Set
 
     from ferrolb.decisions.liveness.echoes import EchoMonitor
     from ferrolb.model import IPAddress, NodeName
@@ -96,17 +96,17 @@ class Subscription:
         self._failing_since = inf
         return was_cut_off
 
-    def outages(self) -> dict[NodeName, Outage]:
-        """Return the nodes that are down."""
+    def outages(self, failover_s_of: Callable[[NodeName], float]) -> dict[NodeName, Outage]:
+        """Return the nodes that are down. The subscriber says which failover time it goes by."""
         if self._connected_at < self._disconnected_at + RECONNECT_S:
             return {}
         found = {}
         for name, since in self.missed().items():
             seconds = self._connected_at - max(since, self._counts_from)
-            failover_s = self._echoes.failover_s_of(name)
+            failover_s = failover_s_of(name)
             if seconds >= min(DOWN_S, failover_s):
                 contact = self._echoes.contact(EchoTarget(name))
-                is_dead = contact.reachability is Reachability.DEAD and seconds >= failover_s
+                is_dead = seconds >= failover_s and self._echoes.is_missed_for(name, failover_s)
                 may_be_older = not contact.has_answered and since > self._counts_from
                 found[name] = Outage(seconds, is_dead, may_be_older)
         return found

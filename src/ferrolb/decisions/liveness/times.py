@@ -1,8 +1,9 @@
 """How long a node may be silent before it counts as dead: the defaults and the limits.
 
-A move breaks open connections, while a pause only delays them. So a node gets the *long* time,
-unless a move costs nothing more: its connections are kept, or its speaker has ended, so that it is
-probably shutting down. Then it gets the *short* time of its kind of machine.
+A move breaks open connections, while a pause only delays them. So an address gets the *long* time,
+unless a move costs nothing more: it has only TCP and its node's connections are kept, or its
+speaker has ended, so that the node is probably shutting down. Then it gets the *short* time of its
+node's kind of machine.
 """
 
 from __future__ import annotations

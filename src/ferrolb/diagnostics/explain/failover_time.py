@@ -15,9 +15,9 @@ from ferrolb.diagnostics.report import Cause, Severity, name_some
 from ferrolb.model import NodeName
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Mapping
 
-    from ferrolb.decisions.config import NeedlessMoveFacts, NodeFacts
+    from ferrolb.decisions.config import GossipFacts, NeedlessMoveFacts, NodeFacts
     from ferrolb.diagnostics.explain.catalogue import Finding
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import Service
@@ -30,33 +30,48 @@ _KEPT: Final = "but its TCP connections were kept"
 
 
 def failover_lines(nodes: Iterable[NodeFacts]) -> list[Cause]:
-    """Return the failover times of these nodes with their reasons, and how to shorten a long one.
+    """Return the failover times of these nodes, and whether their connections survive a move."""
+    gossips = {facts.node: facts.gossip for facts in nodes if facts.gossip}
+    return [
+        *_lines("failover time", {node: _time_text(each) for node, each in gossips.items()}),
+        *_lines("connections", {node: _keeping_text(each) for node, each in gossips.items()}),
+    ]
 
-    The nodes are named only if they differ.
-    """
+
+def _lines(label: str, by_node: Mapping[str, str]) -> list[Cause]:
+    """Name the nodes only if they differ."""
     by_text: dict[str, list[str]] = {}
-    for facts in nodes:
-        gossip = facts.gossip
-        if gossip is None or not gossip.failover_time_source:
-            continue
-        report = read_report(gossip.mark.encode())
-        if report is None or report.failover_s is None:
-            text = "5 to 8 s, by MetalLB's timing"
-        else:
-            text = f"{report.failover_s:g} s, from {gossip.failover_time_source}"
-            if report.short_failover_s:
-                text += f"; for {report.short_failover_s:g} s, {_how_to_shorten(facts)}"
-        by_text.setdefault(text, []).append(facts.node)
+    for node in filter(by_node.get, by_node):
+        by_text.setdefault(by_node[node], []).append(node)
     commonest = sorted(by_text.items(), key=lambda item: -len(item[1]))[:_MAX_LINES]
     return [
-        Cause("failover time", text if len(by_text) == 1 else f"on {name_some(names)}: {text}")
+        Cause(label, text if len(by_text) == 1 else f"on {name_some(names)}: {text}")
         for text, names in commonest
     ]
 
 
-def _how_to_shorten(facts: NodeFacts) -> str:
-    step = "turn on" if facts.connections is None else "make all nodes able to use"
-    return f"{step} --keep-connections, or set --failover-time"
+def _time_text(gossip: GossipFacts) -> str:
+    source = gossip.failover_time_source
+    report = read_report(gossip.mark.encode())
+    if not source:
+        return ""
+    if report is None or report.failover_s is None:
+        return "5 to 8 s, by MetalLB's timing"
+    long_s, short_s = report.failover_s, report.short_failover_s
+    if not short_s:
+        return f"{long_s:g} s, from {source}"
+    if report.is_move_harmless:
+        return f"{short_s:g} s, from {source}; {long_s:g} s with UDP or SCTP"
+    shortening = "keep connections (--keep-connections), or set --failover-time"
+    return f"{long_s:g} s, from {source}; for {short_s:g} s, {shortening}"
+
+
+def _keeping_text(gossip: GossipFacts) -> str:
+    if gossip.why_not_kept is None:
+        return ""
+    if gossip.why_not_kept:
+        return f"break when an address moves, since {gossip.why_not_kept}"
+    return "are kept when an address moves, through a tunnel between the nodes"
 
 
 def needless_moves(decisions: Decisions) -> list[NeedlessMoveFacts]:
@@ -68,7 +83,8 @@ def needless_moves(decisions: Decisions) -> list[NeedlessMoveFacts]:
 
 def needless_failovers(decisions: Decisions) -> list[Finding]:
     """Return a finding for the longest silence of each node."""
-    longest = {move.node: move for move in needless_moves(decisions)}
+    harmful_last = sorted(needless_moves(decisions), key=lambda move: not move.has_kept_connections)
+    longest = {move.node: move for move in harmful_last}
     return [_move_finding(decisions, longest[node]) for node in sorted(longest)]
 
 
@@ -87,7 +103,7 @@ def _move_finding(decisions: Decisions, move: NeedlessMoveFacts) -> Finding:
     advised = f"{ceil(max(VIRTUAL_FAILOVER_S, _MARGIN * move.silent_s))}s"
     has_flag = "--failover-time" in source
     fix = Remedy((set_failover_time(decisions.snapshot, node, advised, has_flag=has_flag),))
-    return of_failover.NEEDLESS_FAILOVER(
+    finding = of_failover.NEEDLESS_FAILOVER(
         node=node,
         silent_s=f"{move.silent_s:g}",
         failover_s=f"{move.failover_s:g}",
@@ -95,6 +111,7 @@ def _move_finding(decisions: Decisions, move: NeedlessMoveFacts) -> Finding:
         harm=_KEPT if move.has_kept_connections else "which broke connections",
         fix=fix.with_side_effects(_side_effect_of_rollout(decisions)),
     )
+    return finding.rated(Severity.OK) if move.has_kept_connections else finding
 
 
 def _side_effect_of_rollout(decisions: Decisions) -> str:

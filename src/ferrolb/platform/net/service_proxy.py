@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import re
-from contextlib import aclosing, closing
+from contextlib import aclosing, closing, suppress
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -23,6 +23,9 @@ TIMEOUT_S: Final = 0.5
 ANSWER_S: Final = 10.0
 """Time limit for the health and metrics responses together. k3s serves the metrics of all its
 components, and kube-proxy's come late."""
+
+MODE_S: Final = 3.0
+"""Time limit for learning kube-proxy's mode. A starting speaker waits for that."""
 
 MAX_BYTES: Final = 64 * 1024
 """The most bytes of a response that are read at a time, or kept of an unfinished line."""
@@ -49,6 +52,20 @@ async def health_at(host: str, port: int) -> bool | None:
             return await _is_ok(host, port, "/healthz")
     except OSError:  # includes the time-out
         return None
+
+
+async def read_proxy_mode(hosts: Iterable[str]) -> str:
+    """Return kube-proxy's mode, such as "nftables"; "" if it answers at none of these addresses."""
+    for host in hosts:
+        with suppress(OSError):  # includes the time-out
+            async with (
+                asyncio.timeout(MODE_S),
+                aclosing(_get(host, METRICS_PORT, "/proxyMode")) as answer,
+            ):
+                is_ok = _IS_OK.match(await anext(answer, b""))
+                if is_ok and (mode := await anext(answer, b"")).isalpha():
+                    return mode.decode()
+    return ""
 
 
 async def is_proxy_alive(host: str, *, limit_s: float = TIMEOUT_S) -> bool | None:

@@ -109,8 +109,8 @@ class LabOptions:
     """Further arguments for every speaker."""
     keeps_connections: bool = False
     """The speakers get `--keep-connections`."""
-    has_net_admin: bool = False
-    """The speakers get `NET_ADMIN`, as they do with `--keep-connections` or `speaker_command`."""
+    has_net_admin: bool = True
+    """False: the speakers lack `NET_ADMIN`, as under MetalLB's operator."""
     failover_time_s: float | None = None
     """The speakers' `--failover-time`."""
     has_fast_failover: bool = False

@@ -5,15 +5,14 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.connections import reaches_any
 from ferrolb.decisions.liveness import SLOWEST_BEAT_S, Witness
 from ferrolb.speaker.members.subscriber import Subscriber
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ferrolb.decisions.connections import ForwardingInterface, Peers
-    from ferrolb.model import IPAddress, NodeName
+    from ferrolb.decisions.connections import Peers
+    from ferrolb.model import NodeName
     from ferrolb.speaker.connectivity import Connectivity
     from ferrolb.speaker.members.component import OtherSpeakers
     from ferrolb.speaker.shared import Shared
@@ -35,13 +34,16 @@ class CarrierMonitor:
         peers: Peers,
         *,
         connectivity: Connectivity,
-        interfaces: Callable[[], tuple[ForwardingInterface, ...]],
+        interfaces: Callable[[], list[int]],
         changed: Callable[[], None],
     ) -> None:
-        """`changed` is called when a node has fallen silent, is given up, or has returned."""
+        """`changed` is called when a node has fallen silent, is given up, or has returned.
+
+        `interfaces` returns the working ones that lead to other nodes.
+        """
         self._shared = shared
         self._members = speakers.members
-        self._speakers = speakers.failover.machine.liveness.speakers
+        self._liveness = speakers.failover.machine.liveness
         self._peers = peers
         self._connectivity = connectivity
         self._interfaces = interfaces
@@ -51,35 +53,25 @@ class CarrierMonitor:
         )
         self.run: Final = self._subscriber.run
 
-    def follow_peers(self) -> None:
+    def follow_peers(self, *, is_on: bool) -> None:
         """Have the doubtful nodes pinged, first those that have connections."""
         offers = self._peers.offers
         names = sorted(self._peers.doubtful, key=lambda name: not offers[name].buckets)
-        self._subscriber.follow({name: self._other_ips(name) for name in names[:MAX_PINGED]})
-
-    def _other_ips(self, name: NodeName) -> list[IPAddress]:
-        """Return where else a node is on this one's subnets: only the gossip's may be down."""
-        gossip = self._members and self._members.address_of(name)
-        offered = (ip for each in self._peers.offers[name].interfaces for ip in each.ips)
-        own = self._interfaces()
-        return [
-            ip
-            for ip in offered
-            if not (gossip and ip == gossip.ip) and any(each.is_beside(ip) for each in own)
-        ]
+        self._subscriber.follow(dict.fromkeys(names[:MAX_PINGED] if is_on else (), ()))
 
     def _on_results(self) -> None:
-        outages = self._subscriber.subscription.outages()
+        outages = self._subscriber.subscription.outages(self._liveness.failover_s_of)
         silent_s = {name: outage.seconds for name, outage in outages.items()}
         if self._peers.on_outages(silent_s, shutting_down=[*filter(self._is_stopping, outages)]):
             self._changed()
 
     def _is_stopping(self, name: NodeName) -> bool:
-        """Return whether a node's speaker has ended, or is missing after a drain."""
-        node = self._shared.watches.nodes.get(("", name))
-        is_drained = node is None or node.is_cordoned  # a drained Node may be deleted first
-        is_present = self._members is not None and self._members.is_present(name)
-        return self._speakers.has_ended(name) or (is_drained and not is_present)
+        """Return whether a node's speaker has ended, or its Node is deleted.
+
+        A cordon is no such sign: it may last for days, and has put connections into the tunnel.
+        """
+        is_deleted = self._shared.watches.nodes.get(("", name)) is None
+        return is_deleted or self._liveness.speakers.has_ended(name)
 
     async def _is_connected(self, *, since: float, limit_s: float, is_thorough: bool) -> bool:
         """Ask other nodes, and then hosts too, whose requests share the ARP rate limit.
@@ -87,19 +79,17 @@ class CarrierMonitor:
         A node that knows neither counts as connected while it has a link.
         """
         offers, members = self._peers.offers, self._members
-        linked = [each for each in self._interfaces() if reaches_any([each], offers)]
+        linked = self._interfaces()
         missed = self._subscriber.subscription.missed()
         names = [name for name in offers if name not in missed][:WITNESSES]
         gossip = [each for name in names if members and (each := members.address_of(name))]
-        ips = (*(each.ip for each in gossip), *(ip for n in names for ip in self._other_ips(n)))
-        of_nodes = {ip for offer in offers.values() for each in offer.interfaces for ip in each.ips}
-        known = self._connectivity.hosts_on(each.index for each in linked)
-        hosts = [each for each in known if each.host not in of_nodes]
+        of_nodes = {offer.end.ip for offer in offers.values()}
+        hosts = [each for each in self._connectivity.hosts_on(linked) if each.host not in of_nodes]
         if len(offers) == 1 and not hosts:
             await asyncio.sleep(limit_s)
             return bool(linked)
         return await self._connectivity.is_connected(
-            [*map(Witness, ips), *(hosts if is_thorough else ())],
+            [*(Witness(each.ip) for each in gossip), *(hosts if is_thorough else ())],
             ports=[(Witness(each.ip), each.port) for each in gossip if is_thorough],
             since=since,
             limit_s=limit_s,

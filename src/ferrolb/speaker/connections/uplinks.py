@@ -14,14 +14,13 @@ if TYPE_CHECKING:
 OVS_DATAPATH: Final = "ovs-system"
 """The master of all ports of Open vSwitch's kernel datapath, whatever their bridge."""
 
-_MANAGEMENT_PORTS: Final = "ovn-k8s-"
 _NIC_KINDS: Final = frozenset({"", "bond", "team", "vlan"})
 
 
 def find_uplinks(interfaces: Collection[KernelInterface], *, bridge: str) -> tuple[Uplink, ...]:
-    """Return the external bridge's ports, and the other interfaces that have a subnet.
+    """Return the external bridge's ports.
 
-    The result is empty unless a port has the bridge's MAC address, as OVN-Kubernetes arranges it.
+    The first has the bridge's MAC address, as OVN-Kubernetes arranges it; else there are none.
     The kernel does not say to which bridge a port belongs, so each NIC of Open vSwitch is listed.
     A lost carrier changes nothing: SYNs must be recorded as soon as it returns.
     """
@@ -38,13 +37,5 @@ def find_uplinks(interfaces: Collection[KernelInterface], *, bridge: str) -> tup
     ]
     if not any(port.mac == external.mac for port in ports):
         return ()
-    others = [
-        one
-        for one in interfaces
-        if one.subnets and one.is_ethernet and not one.name.startswith(_MANAGEMENT_PORTS)
-        if one is not external and one not in ports
-    ]
-    return (
-        *(Uplink(port.index, port.name, external.index, external.mac) for port in ports),
-        *(Uplink(one.index, one.name, one.index, one.mac) for one in others),
-    )
+    ports.sort(key=lambda port: port.mac != external.mac)
+    return tuple(Uplink(port.index, port.name, external.mac) for port in ports)

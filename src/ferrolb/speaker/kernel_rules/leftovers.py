@@ -1,4 +1,4 @@
-"""Removes the rules of `--keep-connections` from a node that does not keep connections any more.
+"""Removes the tunnel and its rules from a node that does not keep connections any more.
 
 Nobody updates them, so they would pass packets to a dead node, whose clients would get no reset.
 """
@@ -19,4 +19,4 @@ async def remove_leftover_rules() -> None:
         if may_change_addresses():
             await asyncio.to_thread(remove_passing_rules)
     except (OSError, NetlinkError) as error:  # such as a kernel without nftables
-        get_logger().debug("no rules of --keep-connections are removed", reason=str(error))
+        get_logger().debug("no rules that keep connections are removed", reason=str(error))

@@ -63,6 +63,15 @@ class RuleReconciler[Rules]:
         """Whether the kernel had `written` at the last check."""
         return self._valid_until is not None
 
+    @property
+    def is_current(self) -> bool:
+        """Whether it is in force, and need not be renewed yet."""
+        return self._valid_until is not None and clock.now() < self._valid_until
+
+    def forget(self) -> None:
+        """Note that the caller removes the rules."""
+        self.written = self.error = self._valid_until = None
+
     def touch(self) -> None:
         """Schedule an update, because the wanted rules may have changed."""
         self._is_due.set()
@@ -70,7 +79,7 @@ class RuleReconciler[Rules]:
     async def apply(self, wanted: Rules) -> None:
         """Write the rules unless the kernel has them; a failure is stored in `error`."""
         now = clock.now()
-        if wanted == self.written and self._valid_until is not None and now < self._valid_until:
+        if wanted == self.written and self.is_current:
             return
         self._valid_until = None
         try:

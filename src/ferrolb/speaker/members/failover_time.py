@@ -1,4 +1,4 @@
-"""Chooses between this node's long and short failover time, and tells those who use it."""
+"""Tells those who use this node's failover time whether a move would keep its connections."""
 
 from __future__ import annotations
 
@@ -10,6 +10,8 @@ if TYPE_CHECKING:
     from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.members.membership import Members
     from ferrolb.speaker.options import SpeakerOptions
+
+STARTING: Final = "the speaker is starting"
 
 
 class FailoverTime:
@@ -23,23 +25,23 @@ class FailoverTime:
         self._short_source = "" if gossip is None else gossip.failover_time_source
         self._interfaces = interfaces
         self._members = members
-        self._risk = "--keep-connections is " + ("starting" if options.keeps_connections else "off")
+        self.risk = options.why_not_keeping or STARTING
+        """Why a move would break this node's connections; empty if it would not."""
         interfaces.set_failover_time(self.times.long_s)
 
     @property
     def source(self) -> str:
-        """Where the time in force comes from, for `ferrolb explain node`."""
-        if self.times.long_s == self.times.short_s:
-            return self._short_source
-        if self._risk:
-            return f"the default, since {self._risk}"
-        return f"{self._short_source} with kept connections"
+        """Where the shortest time in force comes from, for `ferrolb explain node`."""
+        is_long = self.risk and self.times.long_s != self.times.short_s
+        return "the default without kept connections" if is_long else self._short_source
 
-    def set_risk(self, risk: str) -> None:
-        """Set why a move would break this node's connections; empty if it would not."""
-        if risk != self._risk:
-            self._risk = risk
-            seconds = self.times.long_s if risk else self.times.short_s
-            self._interfaces.set_failover_time(seconds)
-            if self._members is not None:
-                self._members.metadata.publish_failover_time(seconds)
+    def set_risk(self, risk: str, *, has_flows: bool) -> None:
+        """Set `risk`, and whether this node announces an address with UDP or SCTP.
+
+        A lost link counts for all of its addresses at once, so it waits for the slowest.
+        """
+        self.risk = risk
+        is_long = bool(risk) or has_flows
+        self._interfaces.set_failover_time(self.times.long_s if is_long else self.times.short_s)
+        if self._members is not None:
+            self._members.metadata.publish_harmless(is_harmless=not risk)

@@ -37,7 +37,8 @@ _MAX_ADDRESSES: Final = 32
 @dataclass(slots=True)
 class _Takeover:
     since: float
-    failover_s: float
+    failover_s: float = 0.0
+    has_flows: bool = False
     addresses: set[str] = field(default_factory=set)
 
 
@@ -61,14 +62,17 @@ class NeedlessMoves:
         """Return the latest needless moves of the last hour."""
         return tuple(move for at, move in self._moves if self._shared.now() < at + SHOWN_S)
 
-    def on_taken(self, node: NodeName, ip: IPAddress, *, silent_since: float) -> None:
+    def on_taken(
+        self, node: NodeName, ip: IPAddress, *, has_flows: bool, silent_since: float
+    ) -> None:
         """Await the return of a silent node whose address has just moved here."""
         if node not in self._silences:
-            self._silences[node] = _Takeover(
-                silent_since, self._machine.liveness.failover_s_of(node)
-            )
+            self._silences[node] = _Takeover(silent_since)
             self._new.put_nowait(node)
-        self._silences[node].addresses.add(str(ip))
+        silence = self._silences[node]
+        silence.addresses.add(str(ip))
+        silence.has_flows |= has_flows
+        silence.failover_s = self._machine.liveness.failover_s_of(node, has_flows=silence.has_flows)
 
     async def run(self) -> None:
         """Run until cancelled."""
@@ -100,7 +104,7 @@ class NeedlessMoves:
             silent_s=round(silent_s, 1),
             failover_s=silence.failover_s,
             addresses=tuple(sorted(silence.addresses)[:_MAX_ADDRESSES]),
-            has_kept_connections=self._has_kept(name, silent_s),
+            has_kept_connections=not silence.has_flows and self._has_kept(name, silent_s),
         )
         self._moves.append((shared.now(), move))
         note = needless_failover(
@@ -109,7 +113,8 @@ class NeedlessMoves:
             failover_s=move.failover_s,
             has_kept_connections=move.has_kept_connections,
         )
-        get_logger().warning("a failover was needless", message=note.message)
+        say = get_logger().info if move.has_kept_connections else get_logger().warning
+        say("a failover was needless", message=note.message)
         node = shared.watches.nodes.get(("", name))
         if node is not None:
             shared.recorder.record(node_subject(node), note)

@@ -57,13 +57,14 @@ def read_settings(gossip: GossipOptions) -> GossipSettings:
         raise StartupError(f"{gossip.tuning_file}: {error}") from error
 
 
-def read_keyring(gossip: GossipOptions) -> Keyring | None:
+def secret_of(gossip: GossipOptions) -> bytes:
+    """Return the memberlist secret; empty if there is none."""
+    return gossip.secret if gossip.secret_folder is None else read_secret(gossip.secret_folder)
+
+
+def keyring_of(gossip: GossipOptions, secret: bytes) -> Keyring | None:
     """Return the keys that the memberlist secret yields; None, with a warning, without one."""
-    secret = gossip.secret
-    key_bytes = OLD_KEY_BYTES
-    if gossip.secret_folder is not None:
-        secret = read_secret(gossip.secret_folder)
-        key_bytes = KEY_BYTES
+    key_bytes = OLD_KEY_BYTES if gossip.secret_folder is None else KEY_BYTES
     if not secret:
         get_logger().warning("the gossip is not encrypted: no memberlist secret is given")
         return None

@@ -43,8 +43,12 @@ class SilenceReporter:
         self._has_changed = asyncio.Event()
 
     def follow_pings(self) -> None:
-        """Have the report written if it has changed."""
-        report = self._failover.machine.nodes.silence_report()
+        """Have the report written if it has changed.
+
+        A report changes Pods, so it waits for the long time unless the user has asked for more.
+        """
+        is_asked = bool(self._options.keeps_connections)
+        report = self._failover.machine.nodes.silence_report(has_flows=not is_asked)
         if report != self._report:
             self._report = report
             self._has_changed.set()

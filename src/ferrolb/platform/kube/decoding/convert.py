@@ -52,6 +52,7 @@ def service_from(obj: ServiceObject) -> Service:
     meta = obj.metadata
     spec = obj.spec or _NO_SPEC
     external_ips = spec.externalIPs or ()
+    ports = tuple(_port(port) for port in spec.ports or ())
     return Service(
         key=ServiceKey(meta.namespace, meta.name),
         uid=meta.uid,
@@ -71,7 +72,8 @@ def service_from(obj: ServiceObject) -> Service:
         ip_family_policy=_POLICIES.get(spec.ipFamilyPolicy or "", IPFamilyPolicy.SINGLE_STACK),
         is_local=spec.externalTrafficPolicy == "Local",
         selector=tuple(sorted((spec.selector or {}).items())),
-        ports=tuple(_port(port) for port in spec.ports or ()),
+        ports=ports,
+        has_flows=any(port.protocol != "TCP" for port in ports),
         ingress=tuple(_ingress(entry) for entry in obj.ingress),
         own_pool=own_pool_from(obj),
         legacy_pool_mark=_legacy_pool_mark(meta.annotations),

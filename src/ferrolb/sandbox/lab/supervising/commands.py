@@ -98,10 +98,7 @@ class Commands:
             *([f"--failover-time={time_s}s"] if (time_s := self._options.failover_time_s) else []),
             *self._options.speaker_arguments,
         ]
-        has_net_admin = self._options.has_net_admin or any(
-            "-keep-connections" in argument for argument in arguments
-        )
-        limits = () if has_net_admin else _WITHOUT_NET_ADMIN
+        limits = () if self._options.has_net_admin else _WITHOUT_NET_ADMIN
         command = self._options.speaker_command or (*limits, *ferrolb_argv("speaker"))
         return [*command, *arguments], environment
 

@@ -1,4 +1,4 @@
-"""The `healthCheckNodePort` of Services with the policy Local, as kube-proxy serves it."""
+"""The ports that kube-proxy serves: its mode, and the `healthCheckNodePort` of Services."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
+from ferrolb.platform.net import PROXY_METRICS_PORT
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.sandbox.lab.network.namespaces import inside
 
@@ -25,7 +26,7 @@ class HealthPorts:
 
     async def serve(self, is_ready: Mapping[int, bool]) -> None:
         """Answer so at these ports, and close the others."""
-        self._is_ready = is_ready
+        self._is_ready = is_ready = {**is_ready, PROXY_METRICS_PORT: True}
         for port in self._servers.keys() - is_ready.keys():
             self._servers.pop(port).close()
         for port in is_ready.keys() - self._servers.keys():
@@ -43,8 +44,11 @@ class HealthPorts:
             async with asyncio.timeout(5):
                 await reader.readuntil(b"\r\n\r\n")
             status = "200 OK" if self._is_ready.get(port) else "503 Service Unavailable"
-            writer.write(f"HTTP/1.0 {status}\r\nContent-Length: 0\r\n\r\n".encode())
+            body = "nftables" if port == PROXY_METRICS_PORT else ""
+            writer.write(f"HTTP/1.0 {status}\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
 
 
 def _listen(port: int) -> socket.socket:
+    if port == PROXY_METRICS_PORT:
+        return socket.create_server(("::1", port), family=socket.AF_INET6)
     return socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True)

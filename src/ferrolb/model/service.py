@@ -155,6 +155,8 @@ class Service:
     ip_family_policy: IPFamilyPolicy = IPFamilyPolicy.SINGLE_STACK
     is_local: bool = False
     """`externalTrafficPolicy: Local`."""
+    has_affinity: bool = field(default=False, compare=False)
+    """`sessionAffinity: ClientIP`."""
     selector: tuple[tuple[str, str], ...] = ()
     """`spec.selector`, sorted by key."""
     ports: tuple[Port, ...] = ()

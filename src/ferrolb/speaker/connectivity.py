@@ -5,20 +5,27 @@ from __future__ import annotations
 import asyncio
 from contextlib import closing
 from ipaddress import IPv6Address
+from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.liveness import Witness
 from ferrolb.platform import clock
-from ferrolb.platform.net import Echoes, is_listening
+from ferrolb.platform.net import Echoes, default_gateways, is_listening
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Callable, Collection, Iterable
 
+    from ferrolb.model import NodeName
     from ferrolb.speaker.interfaces.component import Interfaces
+    from ferrolb.speaker.members.component import OtherSpeakers
     from ferrolb.speaker.members.failover import Failover
 
 AGAIN_S: Final = 0.25
 """The least time between two ARP or NDP requests to a host. They share the ARP rate limit."""
+
+
+WITNESSES: Final = 2
+"""So many other nodes are asked whether this one is connected."""
 
 
 class Connectivity:
@@ -75,3 +82,45 @@ class Connectivity:
             ip = IPv6Address(f"{ip}%{name}")
         if await is_listening(ip, port, limit_s=limit_s) is not None:
             self._witnesses.on_answer(witness, now=clock.now())
+
+
+class NodeWitnesses:
+    """Asks other nodes whether this one is connected to them, for a `Subscriber`."""
+
+    def __init__(
+        self,
+        interfaces: Interfaces,
+        speakers: OtherSpeakers,
+        *,
+        missed: Callable[[], Collection[NodeName]],
+    ) -> None:
+        """`missed` returns the nodes that would not answer."""
+        self._interfaces = interfaces
+        self._members = speakers.members
+        self._connectivity = Connectivity(interfaces, speakers.failover)
+        self._missed = missed
+
+    async def is_connected(self, *, since: float, limit_s: float, is_thorough: bool) -> bool:
+        """Ask other nodes, and then hosts too, whose requests share the ARP rate limit.
+
+        A node that knows neither counts as connected while it has a link.
+        """
+        if (members := self._members) is None:
+            return False
+        own, missed = members.address, self._missed()
+        others = [each for each in members.current if each.address != own]
+        gossip = [*islice((each.address for each in others if each.name not in missed), WITNESSES)]
+        usable = self._interfaces.usable
+        linked = [index for index in usable if any(own.ip in net for net in usable[index].subnets)]
+        linked = linked or [index for index in default_gateways() if index in usable]
+        of_nodes = {each.address.ip for each in (*others, *members.former.values())}
+        hosts = [each for each in self._connectivity.hosts_on(linked) if each.host not in of_nodes]
+        if len(missed) <= 1 and not (gossip or hosts):
+            await asyncio.sleep(limit_s)
+            return bool(linked)
+        return await self._connectivity.is_connected(
+            [*(Witness(each.ip) for each in gossip), *(hosts if is_thorough else ())],
+            ports=[(Witness(each.ip), each.port) for each in gossip if is_thorough],
+            since=since,
+            limit_s=limit_s,
+        )

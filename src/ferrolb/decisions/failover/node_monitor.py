@@ -11,7 +11,7 @@ from ferrolb.decisions.election import RECORDS
 from ferrolb.decisions.failover.actions import NodeSilent
 from ferrolb.decisions.failover.cluster import NEIGHBOURS
 from ferrolb.decisions.failover.dependencies import GossipPort, Owner, Takeover
-from ferrolb.decisions.liveness import EchoTarget, Reachability, Subscription
+from ferrolb.decisions.liveness import SLOWEST_BEAT_S, EchoTarget, Reachability, Subscription
 from ferrolb.protocols.records import Reached, Silent, Stopped
 
 if TYPE_CHECKING:
@@ -35,6 +35,7 @@ class NodeMonitor:
         self._echoes.choose_beat = self._choose_beat
         self._also_watched: frozenset[NodeName] = frozenset()
         self._carriers: frozenset[NodeName] = frozenset()
+        self._with_pods: frozenset[NodeName] = frozenset()
         self._subscriptions: list[Subscription] = []
         self.pinged: list[EchoTarget] = []
         """What this speaker pings regardless of any Service."""
@@ -43,7 +44,8 @@ class NodeMonitor:
 
     def choose_watched(self, *, now: float) -> None:
         """Update `watched` and `pinged`, because the owners or the speakers have changed."""
-        others = (self._ctx.owners | self._also_watched | self._carriers) - {self._node}
+        others = self._ctx.owners | self._also_watched | self._carriers | self._with_pods
+        others.discard(self._node)
         self.watched = sorted(filter(self._ctx.cluster.watches, others))
         by_node = (targets for each in self._subscriptions for targets in each.targets.values())
         self.pinged = [*map(EchoTarget, self.watched), *chain.from_iterable(by_node)]
@@ -52,11 +54,22 @@ class NodeMonitor:
     def _choose_beat(self, target: EchoTarget, usual_s: float) -> float:
         """Return the shortest pause between pings that a subscriber or the failover needs."""
         asked = [each.beat_s for each in self._subscriptions if target.node in each.targets]
+        urgent = (self._ctx.owners, self._also_watched, self._carriers)
+        if not any(target.node in nodes for nodes in urgent) and self._is_routine(target):
+            usual_s = SLOWEST_BEAT_S
         return min(asked if asked and self._is_only_subscribed(target) else [*asked, usual_s])
 
+    def _is_routine(self, target: EchoTarget) -> bool:
+        """Return whether a target is pinged, but not for the sake of any Service."""
+        return target in self.pinged and self._dependencies.count(target) == 1
+
     def _is_only_subscribed(self, target: EchoTarget) -> bool:
-        is_subscribed = target in self.pinged and target.node not in self.watched
-        return is_subscribed and self._dependencies.count(target) == 1
+        return target.node not in self.watched and self._is_routine(target)
+
+    def may_succeed(self, node: NodeName) -> bool:
+        """Return whether this speaker pings a node because it is in line for some address."""
+        target = EchoTarget(node)
+        return self._dependencies.count(target) > (target in self.pinged)
 
     def subscribe(self, *, beat_s: float) -> Subscription:
         """Return a new subscription to the failure detector."""
@@ -76,6 +89,11 @@ class NodeMonitor:
         """Do the same for the nodes that packets are forwarded to."""
         self._pending.must_review |= nodes != self._carriers
         self._carriers = nodes
+
+    def watch_slowly(self, nodes: frozenset[NodeName]) -> None:
+        """Do the same, with few pings, for the nodes that have Pods of Services."""
+        self._pending.must_review |= nodes != self._with_pods
+        self._with_pods = nodes
 
     def silence_report(self, *, has_flows: bool) -> SilenceReport:
         """Return which nodes of `watch_also` this speaker watches and misses.

@@ -52,9 +52,7 @@ class ProbeReports:
         # by node and pool, from speakers of 0.8, which report nothing finer
         self._outcomes: dict[tuple[str, str], set[str]] = defaultdict(set)
         apart = cut_off_nodes(decisions)
-        stranded = {
-            str(ip) for each, _ in stranded_services(decisions) for ip in addresses_of(each)
-        }
+        stranded = {str(ip) for each in stranded_services(decisions) for ip in addresses_of(each)}
         has_silent_node = bool(silent_nodes(decisions))
         for prober in probers(decisions):
             facts = decisions.facts[prober]

@@ -14,14 +14,18 @@ if TYPE_CHECKING:
 
     from ferrolb.diagnostics.explain.catalogue import Finding
     from ferrolb.diagnostics.snapshot import Decisions
-    from ferrolb.model import NodeName, Service
+    from ferrolb.model import NodeName, Service, ServiceKey
 
 
 def endpoints_on_silent_nodes(decisions: Decisions) -> Iterator[Finding]:
     """Yield findings for the Services that have lost all their Pods, then for those with others."""
     apart = cut_off_nodes(decisions)
     groups: dict[tuple[bool, tuple[NodeName, ...]], list[Service]] = {}
-    for service, nodes in stranded_services(decisions):
+    avoided: dict[tuple[NodeName, ...], list[ServiceKey]] = {}
+    for service, nodes in _with_silent_pods(decisions):
+        if _is_steered(decisions, service, nodes):
+            avoided.setdefault((*sorted(nodes),), []).append(service.key)
+            continue
         has_others = not decisions.snapshot.endpoints[service.key].ready <= nodes
         # a firewall may drop pings and gossip, and let the Pods' traffic pass
         is_certain = all(apart.get(node, True) for node in nodes)
@@ -32,14 +36,42 @@ def endpoints_on_silent_nodes(decisions: Decisions) -> Iterator[Finding]:
         else:
             some, every = of_failover.ENDPOINT_ON_CUT_OFF_NODE, of_failover.ALL_ON_CUT_OFF_NODE
         keys = sorted(service.key for service in services)
-        silent = f"the silent node{'s' if names[1:] else ''} {name_some(names)}"
         which = "which are" if names[1:] else "which is"
         entry = some if may_answer else every
-        yield entry(service=keys, nodes=names, silent=silent, which=which)
+        yield entry(service=keys, nodes=names, silent=_silent(names), which=which)
+    for names, keys in sorted(avoided.items()):
+        yield of_failover.ENDPOINT_AVOIDED(service=sorted(keys), nodes=names, silent=_silent(names))
 
 
-def stranded_services(decisions: Decisions) -> Iterator[tuple[Service, frozenset[NodeName]]]:
-    """Yield the Services whose traffic is sent to silent nodes, each with those nodes.
+def _silent(names: tuple[NodeName, ...]) -> str:
+    return f"the silent node{'s' if names[1:] else ''} {name_some(names)}"
+
+
+def stranded_services(decisions: Decisions) -> Iterator[Service]:
+    """Yield the Services whose clients are sent to silent nodes."""
+    found = _with_silent_pods(decisions)
+    return (service for service, nodes in found if not _is_steered(decisions, service, nodes))
+
+
+def _is_steered(decisions: Decisions, service: Service, silent: frozenset[NodeName]) -> bool:
+    """Return whether every node that could announce a Service avoids its Pods on these nodes.
+
+    Speakers know only the nodes in their gossip, and need a node that none of them reaches.
+    """
+    if service.has_affinity or not addresses_of(service) or not silent <= decisions.facts.keys():
+        return False
+    apart = cut_off_nodes(decisions)
+    working = [decisions.facts[node] for node in decisions.facts.keys() - silent_nodes(decisions)]
+    return (
+        all(apart.get(node, True) for node in silent)
+        and not decisions.snapshot.endpoints[service.key].ready <= silent
+        and bool(working)
+        and all(facts.avoids_dead_pods for facts in working)
+    )
+
+
+def _with_silent_pods(decisions: Decisions) -> Iterator[tuple[Service, frozenset[NodeName]]]:
+    """Yield the Services whose proxies still use silent nodes, each with those nodes.
 
     The policy `Local` is left out: its clients use only the announcing node's endpoints.
     """

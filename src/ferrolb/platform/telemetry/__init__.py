@@ -30,6 +30,7 @@ from ferrolb.platform.telemetry.outage_metrics import (
     failover_histogram,
     follow_carried,
     follow_not_serving,
+    follow_redirected,
     follow_speakers_without_api,
     follow_stand_ins,
 )
@@ -55,6 +56,7 @@ __all__ = [
     "follow_bgp",
     "follow_carried",
     "follow_not_serving",
+    "follow_redirected",
     "follow_speakers_without_api",
     "follow_stand_ins",
     "get_logger",

@@ -115,6 +115,18 @@ def follow_carried(registry: Registry, connections: Callable[[], int]) -> None:
     registry.add_text(write)
 
 
+def follow_redirected(registry: Registry, connections: Callable[[], int]) -> None:
+    """Add the counter of new connections that were kept from a dead node's Pods."""
+
+    def write() -> Iterator[str]:
+        name = "ferrolb_connections_redirected_total"
+        yield f"# HELP {name} Number of times that a new connection was kept from a dead node\n"
+        yield f"# TYPE {name} counter\n"
+        yield f"{name} {connections()}.0\n"
+
+    registry.add_text(write)
+
+
 class CrashMetrics:
     """Metrics of the idle TCP connections that reveal other speakers' crashes, and of crashes."""
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.liveness import SLOWEST_BEAT_S, Witness
+from ferrolb.decisions.liveness import SLOWEST_BEAT_S
+from ferrolb.speaker.connectivity import NodeWitnesses
 from ferrolb.speaker.members.subscriber import Subscriber
 
 if TYPE_CHECKING:
@@ -13,15 +13,12 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.connections import Peers
     from ferrolb.model import NodeName
-    from ferrolb.speaker.connectivity import Connectivity
+    from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.members.component import OtherSpeakers
     from ferrolb.speaker.shared import Shared
 
 MAX_PINGED: Final = 64
 """The most nodes that are pinged at a time. A node that is cut off misses all others."""
-
-WITNESSES: Final = 2
-"""So many other nodes are asked whether this one is connected."""
 
 
 class CarrierMonitor:
@@ -30,26 +27,20 @@ class CarrierMonitor:
     def __init__(
         self,
         shared: Shared,
+        interfaces: Interfaces,
         speakers: OtherSpeakers,
         peers: Peers,
         *,
-        connectivity: Connectivity,
-        interfaces: Callable[[], list[int]],
         changed: Callable[[], None],
     ) -> None:
-        """`changed` is called when a node has fallen silent, is given up, or has returned.
-
-        `interfaces` returns the working ones that lead to other nodes.
-        """
+        """`changed` is called when a node has fallen silent, is given up, or has returned."""
         self._shared = shared
-        self._members = speakers.members
         self._liveness = speakers.failover.machine.liveness
         self._peers = peers
-        self._connectivity = connectivity
-        self._interfaces = interfaces
         self._changed = changed
+        witnesses = NodeWitnesses(interfaces, speakers, missed=self._liveness.echoes.doubted)
         self._subscriber = Subscriber(
-            speakers, self._is_connected, beat_s=SLOWEST_BEAT_S, changed=self._on_results
+            speakers, witnesses.is_connected, beat_s=SLOWEST_BEAT_S, changed=self._on_results
         )
         self.run: Final = self._subscriber.run
 
@@ -72,25 +63,3 @@ class CarrierMonitor:
         """
         is_deleted = self._shared.watches.nodes.get(("", name)) is None
         return is_deleted or self._liveness.speakers.has_ended(name)
-
-    async def _is_connected(self, *, since: float, limit_s: float, is_thorough: bool) -> bool:
-        """Ask other nodes, and then hosts too, whose requests share the ARP rate limit.
-
-        A node that knows neither counts as connected while it has a link.
-        """
-        offers, members = self._peers.offers, self._members
-        linked = self._interfaces()
-        missed = self._subscriber.subscription.missed()
-        names = [name for name in offers if name not in missed][:WITNESSES]
-        gossip = [each for name in names if members and (each := members.address_of(name))]
-        of_nodes = {offer.end.ip for offer in offers.values()}
-        hosts = [each for each in self._connectivity.hosts_on(linked) if each.host not in of_nodes]
-        if len(offers) == 1 and not hosts:
-            await asyncio.sleep(limit_s)
-            return bool(linked)
-        return await self._connectivity.is_connected(
-            [*(Witness(each.ip) for each in gossip), *(hosts if is_thorough else ())],
-            ports=[(Witness(each.ip), each.port) for each in gossip if is_thorough],
-            since=since,
-            limit_s=limit_s,
-        )

@@ -69,13 +69,6 @@ class Ways:
             if name not in running and self._shared.watches.is_node_ready(name)
         }
 
-    def towards_nodes(self) -> list[int]:
-        """Return the working interfaces that lead to the other nodes."""
-        usable = self._interfaces.usable
-        ips = [offer.end.ip for offer in self._peers.offers.values()]
-        beside = [index for index in usable if _has_any(usable[index].subnets, ips)]
-        return beside or [index for index in default_gateways() if index in usable]
-
     def passing(
         self,
         members: Members,

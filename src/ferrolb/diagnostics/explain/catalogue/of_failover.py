@@ -33,6 +33,15 @@ ALL_ON_SILENT_NODE = replace(
     ),
     is_fatal=True,
 )
+ENDPOINT_AVOIDED = replace(
+    ENDPOINT_ON_SILENT_NODE.variant(
+        "a ready endpoint of {service:some} is on {silent}: new clients are sent to the other "
+        "Pods, but requests from inside the cluster may still fail",
+        ENDPOINT_ON_SILENT_NODE.do[0],
+        severity=Severity.OK,
+    ),
+    impairs=False,
+)
 ENDPOINT_ON_CUT_OFF_NODE = ENDPOINT_ON_SILENT_NODE.variant(
     "a ready endpoint of {service:some} is on {nodes:some}, {which} cut off: new connections that "
     "other nodes send there fail",

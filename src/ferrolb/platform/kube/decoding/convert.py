@@ -72,6 +72,7 @@ def service_from(obj: ServiceObject) -> Service:
         ip_family_policy=_POLICIES.get(spec.ipFamilyPolicy or "", IPFamilyPolicy.SINGLE_STACK),
         is_local=spec.externalTrafficPolicy == "Local",
         selector=tuple(sorted((spec.selector or {}).items())),
+        has_affinity=spec.sessionAffinity == "ClientIP",
         ports=ports,
         has_flows=any(port.protocol != "TCP" for port in ports),
         ingress=tuple(_ingress(entry) for entry in obj.ingress),

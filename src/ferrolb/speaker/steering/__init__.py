@@ -1,0 +1,1 @@
+"""Steers new connections away from the Pods of a dead node, until Kubernetes removes them."""

@@ -134,7 +134,7 @@ class _Chains:
 
     def add_input(self) -> None:
         own = self._passing.own
-        self.add_set("own", (own.ip, own.hop(4)))
+        self.add_set("own", (own.ip, own.ipv4))
         header = vxlan_header(own)
         is_tunnel = (
             nft.has_protocol(socket.IPPROTO_UDP)

@@ -11,16 +11,14 @@ import socketserver
 import subprocess
 import threading
 from contextlib import suppress
-from dataclasses import replace
 from ipaddress import ip_address
 from pathlib import Path
 from typing import Final
 
 from tests.kernel.hosts import inside, ip, run, sysctl, wait_for
 
-from ferrolb.decisions.connections import Offer, buckets_of, passing_for
-from ferrolb.platform.net import InterfaceMonitor, UplinkRules
-from ferrolb.speaker.connections.component import describe
+from ferrolb.decisions.connections import Offer, Passing, TunnelEnd, buckets_of, request_hops
+from ferrolb.platform.net import InterfaceMonitor, PassingRules, UplinkRules
 from ferrolb.speaker.connections.uplinks import find_uplinks
 
 NODES: Final = ("n1", "n2", "n3")
@@ -77,17 +75,27 @@ class Node:
         with inside(name):
             self.known = asyncio.run(_read_interfaces())
         by_name = {one.name: one for one in self.known}
-        self.interfaces = (describe(by_name["br-ex"]), describe(by_name["eth1"]))
+        self.interfaces = (by_name["br-ex"], by_name["eth1"])
+        self.end = TunnelEnd.derive(name, ip_address(f"10.99.0.1{name[1]}"), secret=b"test")
+        self._in_netfilter = PassingRules()
 
     def write(self, others: list[Node]) -> None:
         ips = [ip_address(one) for one in ADDRESSES]
-        offers = {
-            one.name: Offer(buckets=buckets_of(ips), interfaces=one.interfaces) for one in others
-        }
-        passing = passing_for(self.name, ips, interfaces=self.interfaces, offers=offers)
-        uplinks = find_uplinks(self.known, bridge="br-ex")
+        offers = {one.name: Offer(end=one.end, buckets=buckets_of(ips)) for one in others}
+        first, onward = request_hops(self.name, ips, offers=offers)
+        passing = Passing(
+            own=self.end,
+            port=7946,
+            versions=frozenset({4, 6}),
+            ends=frozenset(one.end for one in others),
+            addresses=frozenset(ips),
+            first=first,
+            onward=onward,
+            uplinks=find_uplinks(self.known, bridge="br-ex"),
+        )
         with inside(self.name):
-            self.rules.write(replace(passing, uplinks=uplinks), (4, 6))
+            self._in_netfilter.write(passing)
+            self.rules.write(passing)
 
     def copy(self) -> None:
         with inside(self.name):
@@ -135,7 +143,7 @@ class Cluster:
         self.point_at("n1")
 
     def delete_tables(self, node: str) -> None:
-        names = ("netdev ferrolb4", "netdev ferrolb6")
+        names = ("netdev ferrolb4", "netdev ferrolb6", "ip ferrolb", "ip6 ferrolb")
         run(node, "nft", "".join(f"add table {name}; delete table {name};" for name in names))
 
     def write(self, *names: str) -> None:

@@ -141,18 +141,6 @@ def test_a_saved_rule_set_loads_and_harms_no_newer_connection(cluster):
         cluster.point_at("n2")
 
 
-def test_a_new_uplink_passes_nothing_on_before_a_copy(cluster):
-    node = cluster.nodes["n1"]
-    known, node.known = node.known, [one for one in node.known if one.name != "eth1"]
-    cluster.keep_connections()
-    node.known = known
-    with busy(cluster.connect(SECOND)):
-        cluster.write("n1")
-        time.sleep(1)
-        cluster.copy("n1")
-        cluster.point_at("n2")
-
-
 @pytest.mark.parametrize(
     ("module", "limit"), [(uplink_table, "MAX_SYNS"), (uplink_rules, "MAX_FLOWS")]
 )

@@ -1,4 +1,4 @@
-"""With `--keep-connections`, open TCP connections survive the moves of their addresses."""
+"""By default, open TCP connections survive moves, and new ones avoid a dead node's Pods."""
 
 import json
 import re
@@ -6,6 +6,7 @@ import shlex
 import subprocess
 import sys
 from contextlib import ExitStack, contextmanager
+from ipaddress import ip_address
 from pathlib import Path
 
 import pytest
@@ -17,6 +18,7 @@ from tests.support.lab_router import HAS_ROUTER, ROUTER, RoutedCluster, web
 from tests.support.routing import bgp_ad, peer_object
 
 from ferrolb.decisions.config import ConnectionFacts, read_facts
+from ferrolb.decisions.connections import HOP_NETWORKS
 from ferrolb.sandbox.lab import Lab, holding
 
 NODES = ("n1", "n2", "n3")
@@ -40,6 +42,7 @@ table inet test { chain arriving { type filter hook prerouting priority -150
 
 SPEAKER = """
 test -e "$0/powerless-$METALLB_NODE_NAME" && set -- setpriv --bounding-set=-net_admin "$@"
+test -e "$0/asked-$METALLB_NODE_NAME" && set -- "$@" --keep-connections
 script="$0/kernel-$METALLB_NODE_NAME"
 test -e "$script" && { python=$1; shift 3; set -- "$python" "$script" "$@"; }
 exec "$@"
@@ -53,6 +56,21 @@ runpy.run_module("ferrolb", run_name="__main__")
 """
 """A speaker whose kernel refuses `dup`, as on Talos, and `reject`, as before Linux 5.9."""
 
+GOSSIP_ONLY = """
+table inet host { chain in { type filter hook input priority 0
+  iifname eth0 udp dport != 7946 ct state new drop
+}
+}
+"""
+
+SOURCE_FILTER = """
+table netdev guard { chain n3 { type filter hook ingress device p-n3 priority 0
+  ip saddr { 10.99.0.1, 192.168.100.0/24 } tcp flags & syn == 0 drop
+  ip6 saddr { fd00:99::1, fd00:100::/64 } tcp flags & syn == 0 drop
+}
+}
+"""
+
 SECOND_SEGMENT = """
 ip link add br1 up type bridge
 for pair in client:1 n1:11 n2:12 n3:13; do host=${pair%:*}
@@ -63,6 +81,10 @@ for pair in client:1 n1:11 n2:12 n3:13; do host=${pair%:*}
 done
 ip -n client route add 203.0.113.7 dev eth1
 """
+
+
+def hop_of(node):
+    return str(HOP_NETWORKS[4][int(ip_address(node.ipv4)) % 2**28])
 
 
 class Cluster(RoutedCluster):
@@ -145,7 +167,7 @@ class Cluster(RoutedCluster):
 
     def facts(self, node):
         found = read_facts(self.state(node))
-        return found.connections if found else ConnectionFacts()
+        return (found and found.connections) or ConnectionFacts()
 
     def drained(self, node):
         conditions = {one["type"]: one for one in self.state(node)["status"]["conditions"]}
@@ -160,15 +182,16 @@ class Cluster(RoutedCluster):
 
     def passes_to(self, node):
         """Return the nodes in a node's IPv4 rules."""
-        rules = self.on(node, "nft", "list", "table", "ip", "ferrolb")
-        return {one.name for one in self.lab.status().nodes if f": {one.ipv4}" in rules}
+        table = self.lab.exec(node, ["nft", "list table ip ferrolb"]).stdout
+        rules = "".join(re.findall(r"map (?:first|onward)-node \{[^}]*", table))
+        return {one.name for one in self.lab.status().nodes if f": {hop_of(one)}" in rules}
 
     def hops(self, node, ips):
         """Return the nodes to which a node's rules pass packets for an IPv4 and an IPv6 address."""
         rules = self.on(node, "nft", "list", "ruleset")
         four, six = (re.findall(rf"{re.escape(ip)} [^,:}}]*: ([\w.:]+)", rules) for ip in ips)
-        nodes = self.lab.status().nodes
-        return {other.name for other in nodes if other.ipv4 in four and other.ipv6 in six}
+        nodes = self.lab.status().nodes if len({*four}) == len({*six}) else ()
+        return {other.name for other in nodes if hop_of(other) in four}
 
     def serves(self, node, ips):
         """Return whether the service proxy of a node has rules for these addresses."""
@@ -193,7 +216,7 @@ class Cluster(RoutedCluster):
 def cluster(tmp_path_factory):
     folder = tmp_path_factory.mktemp("lab")
     command = ("sh", "-c", SPEAKER, str(folder), sys.executable, "-m", "ferrolb", "speaker")
-    options = lab_options(name="keep", root=folder, keeps_connections=True, speaker_command=command)
+    options = lab_options(name="keep", root=folder, speaker_command=command)
     with Lab.up(options) as lab:
         up = Cluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         for node in NODES:
@@ -344,7 +367,7 @@ def test_the_rules_hold_nothing_that_does_not_expire(cluster):
     for family in ("ip", "ip6"):
         listed = json.loads(cluster.on("n2", "nft", "-j", "list", "table", family, "ferrolb"))
         sets = [one[kind] for one in listed["nftables"] for kind in ("set", "map") if kind in one]
-        assert [one["timeout"] for one in sets] == [195] * 6
+        assert {one["timeout"] for one in sets} == {195}
         (addresses,) = (one["elem"] for one in sets if one["name"] == "addresses")
         assert all(0 < one["elem"]["expires"] <= 195 for one in addresses)
 
@@ -354,18 +377,16 @@ def test_the_rules_hold_nothing_that_does_not_expire(cluster):
     [("kube-ipvs0", "IPVS"), ("ovn-k8s-mp0", "OVN"), ("cilium_host", "eBPF")],
 )
 def test_an_unsupported_proxy_is_an_obstacle_while_it_is_there(cluster, interface, words):
-    """Only the interface that each of them creates is real. So OVN lacks its uplink."""
+    """Only the interface that each of them creates is real."""
     cluster.move_to("n2")
     wait_until("n1 has rules", lambda: "n2" in cluster.passes_to("n1"))
     cluster.on("n2", "ip", "link", "add", interface, "type", "bridge")
     try:
         if interface == "cilium_host" and wanted_kind() is Kind.REAL:  # Cilium beside kube-proxy
-            cluster.restart("n2")
-            assert not cluster.facts("n2").obstacle
-            return
+            words = "Cilium"
         wait_until("n2 says why", lambda: words in cluster.facts("n2").obstacle)
         wait_until("n1 passes nothing to it", lambda: "n2" not in cluster.passes_to("n1"))
-        assert not cluster.passes_to("n2")
+        assert "ferrolb0" not in cluster.on("n2", "ip", "link")
         assert cluster.curl(LOCAL[0])["pod"] == "web-n2"
     finally:
         cluster.on("n2", "ip", "link", "delete", interface)
@@ -385,19 +406,50 @@ def test_rules_that_another_program_removes_come_back(cluster):
         cluster.move_to("n2")
 
 
-def test_a_source_filter_is_an_obstacle_while_it_is_there(cluster):
-    chain = "add chain netdev guard n3 { type filter hook ingress device p-n3 priority 0; }"
-    rule = "add rule netdev guard n3 ip saddr 198.18.0.0/15 drop"
-    cluster.on("sw", "nft", f"add table netdev guard; {chain}; {rule}")
-    cluster.lab.fault("restart", "n3")
-    wait_until("n3 says why", lambda: "source address" in cluster.facts("n3").obstacle)
-    assert not cluster.facts("n1").obstacle
+def test_the_network_sees_an_address_only_at_its_owner_even_behind_a_firewall(cluster):
+    cluster.move_to("n3")
+    for node in NODES:
+        cluster.on(node, "nft", "-f", "-", stdin=GOSSIP_ONLY)
+    with cluster.unbroken():
+        cluster.move_to("n1")
+        wait_until(
+            "n3 uses the tunnel", lambda: "back-node" in cluster.on("n3", "nft", "list ruleset")
+        )
+        cluster.on("sw", "nft", "-f", "-", stdin=SOURCE_FILTER)
     cluster.on("sw", "nft", "delete table netdev guard")
-    cluster.restart("n3")
-    wait_until("n3 keeps connections", lambda: not cluster.facts("n3").obstacle)
+    for node in NODES:
+        cluster.on(node, "nft", "delete table inet host")
 
 
-def test_packets_stay_on_the_clients_segment_also_with_a_small_kernel(cluster):
+def test_new_connections_avoid_the_pods_of_a_dead_node(cluster):
+    def steers():
+        return cluster.on("n1", "nft", "list", "tables").count("ferrolb-steering") == 2
+
+    cluster.move_to("n1")
+    with ExitStack() as healing:
+        cluster.lab.fault("black-hole", "n3")
+        healing.callback(cluster.lab.heal, "black-hole", "n3")
+        wait_until("n1 steers", steers)
+        urls = [f"http://{SHARED[0]}/", f"http://[{SHARED[1]}]/"] * 45
+        curl = (
+            "curl",
+            "-sZ",
+            "--parallel-immediate",
+            "-HConnection:close",
+            "--connect-timeout",
+            "9",
+        )
+        answers = cluster.on("client", *curl, "-w", " took %{time_connect} ", *urls)
+        assert len(re.findall(r"web-n[12]", answers)) == len(urls)
+        # If the packets were only dropped, a third would wait a second for their retransmission.
+        assert len(re.findall(r" took [1-9]", answers)) < len(urls) / 6
+        counted = r"ferrolb_connections_redirected_total [1-9]"
+        wait_until("n1 has counted them", lambda: re.search(counted, cluster.metrics("n1")))
+    wait_until("n1 steers no more", lambda: "ferrolb-o" not in cluster.on("n1", "ip", "link"))
+    cluster.wait_members()
+
+
+def test_clients_on_a_second_segment_are_served_also_with_a_small_kernel(cluster):
     ips = ("192.0.2.100", "203.0.113.7")
     cluster.move_to("n1")
     cluster.on("sw", "sh", "-ec", SECOND_SEGMENT)
@@ -409,7 +461,7 @@ def test_packets_stay_on_the_clients_segment_also_with_a_small_kernel(cluster):
     for ip in ips:
         cluster.curl(ip)
     for node in ("n2", "n3"):
-        wait_until("it has rules", lambda n=node: "first0" in cluster.on(n, "nft", "list ruleset"))
+        wait_until("it has rules", lambda n=node: ips[1] in cluster.on(n, "nft", "list ruleset"))
     for node in ("n2", "n3"):
         with cluster.unbroken((*ips, *LOCAL)):
             cluster.move_to(node)
@@ -420,6 +472,10 @@ def test_a_speaker_without_the_capability_says_so_and_announces(cluster):
     cluster.restart("n3")
     cluster.move_to("n3")
     assert cluster.curl(LOCAL[0])["pod"] == "web-n3"
+    wait_until("status says why", lambda: "NET_ADMIN" in cluster.ask("status"))
+    assert not re.search(r'"warn".*NET_ADMIN', cluster.lab.log("speaker-n3"))
+    (cluster.folder / "asked-n3").touch()
+    cluster.restart("n3")
     wait_until("n3 says why", lambda: "NET_ADMIN" in cluster.facts("n3").obstacle)
-    assert cluster.lab.log("speaker-n3").count("NET_ADMIN") == 1
+    assert len(re.findall(r'"warn".*NET_ADMIN', cluster.lab.log("speaker-n3"))) == 1
     assert cluster.lab.log("speaker-n1").count("their speakers do not keep connections") == 1

@@ -19,6 +19,7 @@ from ferrolb.sandbox.lab import KubeletKind, Lab, LabOptions
 LONG = [
     "test_connections.py",
     "test_dead_endpoints.py",
+    "test_defaults.py",
     "test_kubernetes.py",
     "test_publish.py",
     "test_replies.py",

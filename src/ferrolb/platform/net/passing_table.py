@@ -162,16 +162,18 @@ class _Chains:
         loopback = nft.constant(_LOOPBACK[self._version].packed)
         is_reply = nft.has_direction(is_reply=True) + nft.original_destination(family)
         detour = nft.member("former") + loopback + nft.set_destination(family)
-        table.chain("local", [self._is_running + is_reply + detour])
+        self.add_set("node", self._passing.own_ips)
+        is_for_node = self._to + nft.member("node") + nft.accept()
+        table.chain("local", [is_for_node, self._is_running + is_reply + detour])
         is_tracked = nft.conntrack_state() + _match_bit(_CT_STATE_UNTRACKED, Is.EQUAL)
         is_former = self._is_running + nft.source(family) + nft.member("former")
         table.chain("leaving", [is_tracked + is_former + nft.goto("back")])
-        for name, chain, base in (
-            ("output", "local", Base("route", Hook.OUTPUT, _LATE_PRIORITY)),
-            ("postrouting", "leaving", Base("filter", Hook.POSTROUTING, _LATE_PRIORITY)),
-        ):
-            exits = map(nft.leaves_on_name, sorted(self._passing.exits))
-            table.chain(name, [each + nft.goto(chain) for each in exits], base=base)
+        exits = [*map(nft.leaves_on_name, sorted(self._passing.exits))]
+        # a reply whose destination NAT has just changed still shows its first interface
+        rules = [each + nft.goto("local") for each in (*exits, nft.leaves_on_name("lo"))]
+        table.chain("output", rules, base=Base("route", Hook.OUTPUT, _LATE_PRIORITY))
+        rules = [each + nft.goto("leaving") for each in exits]
+        table.chain("postrouting", rules, base=Base("filter", Hook.POSTROUTING, _LATE_PRIORITY))
         is_looped = self._to + nft.compare(Is.EQUAL, _LOOPBACK[self._version].packed)
         restore = nft.original_source(family) + nft.set_destination(family)
         return [nft.arrives_on_name("lo") + is_looped + is_former + restore + nft.goto("back")]

@@ -88,11 +88,11 @@ class Ways:
         former = carried.former & addresses
         back = self._back({ip for ip in former if ip.version not in direct}, offers, routed)
         interfaces = self._interfaces.of_node.values()
-        has_ipv6 = any(ip.version == 6 for each in interfaces for ip in each.addresses)
+        own_ips = frozenset(ip for each in interfaces for ip in each.addresses)
         return Passing(
             own=own,
             port=members.port,
-            versions=frozenset({4, 6} if has_ipv6 else {4}),
+            versions=frozenset({4, *(ip.version for ip in own_ips)}),
             ends=frozenset({end.ip: end for end in peers.ends.values()}.values()),
             addresses=addresses,
             carried=carried.offered - self._unfit(former, view),
@@ -100,6 +100,7 @@ class Ways:
             onward=onward,
             back=back,
             exits=self._exits([own.ip, *back]) if back else frozenset(),
+            own_ips=own_ips if back else frozenset(),
         )
 
     def _back(

@@ -43,6 +43,7 @@ table inet test { chain arriving { type filter hook prerouting priority -150
 SPEAKER = """
 test -e "$0/powerless-$METALLB_NODE_NAME" && set -- setpriv --bounding-set=-net_admin "$@"
 test -e "$0/asked-$METALLB_NODE_NAME" && set -- "$@" --keep-connections
+test -e "$0/by-ipv6" && set -- "$@" "--ml-bindaddr=fd00:99::1${METALLB_NODE_NAME#n}"
 script="$0/kernel-$METALLB_NODE_NAME"
 test -e "$script" && { python=$1; shift 3; set -- "$python" "$script" "$@"; }
 exec "$@"
@@ -465,6 +466,22 @@ def test_clients_on_a_second_segment_are_served_also_with_a_small_kernel(cluster
     for node in ("n2", "n3"):
         with cluster.unbroken((*ips, *LOCAL)):
             cluster.move_to(node)
+
+
+def test_connections_survive_between_nodes_that_gossip_by_ipv6(cluster):
+    (cluster.folder / "by-ipv6").touch()
+    for node in cluster.lab.status().nodes:
+        status = json.dumps({"status": {"podIP": node.ipv6, "podIPs": [{"ip": node.ipv6}]}})
+        pod = (f"pod/speaker-{node.name}", "-n=metallb-system", "--subresource=status")
+        cluster.kubectl("patch", *pod, "--type=merge", "-p", status)
+    for node in NODES:
+        cluster.restart(node)
+    cluster.wait_members()
+    cluster.move_to("n1")
+    wait_until("probes pass", lambda: "are kept when" in cluster.ask("status"))
+    assert "ferrolb1" in cluster.on("n1", "ip", "link")
+    with cluster.unbroken():
+        cluster.move_to("n3")
 
 
 def test_a_speaker_without_the_capability_says_so_and_announces(cluster):

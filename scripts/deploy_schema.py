@@ -70,6 +70,7 @@ _SPECIAL: Final[dict[str, Schema]] = {
             "maximum": 2**32 - 1,
             "pattern": "^0[xX][0-9a-fA-F]{1,8}$",
         },
+        "keepConnections cordonIsMaintenance": {"type": ["boolean", "null"]},
         "restartGrace keepConnectionsFor": {
             "type": ["string", "integer", "null"],
             "minimum": 0,

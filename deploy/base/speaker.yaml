@@ -137,6 +137,7 @@ spec:
                 - ALL
               add:
                 - NET_RAW
+                - NET_ADMIN
           volumeMounts:
             - name: memberlist
               mountPath: /etc/ml_secret_key

@@ -1,26 +1,45 @@
-"""Only `keepConnections` and `netAdmin` give speakers NET_ADMIN, in the chart as with Kustomize."""
+"""Speakers get NET_ADMIN unless kept connections are turned off, with the chart and Kustomize."""
 
 import pytest
 from tests.support.installers import Helm, container_of, kustomize, of_kind
 
+FLAGS = {None: [], True: ["--keep-connections"], False: ["--keep-connections=false"]}
+COMPONENTS = {None: [], True: ["keep-connections"], False: ["no-keep-connections"]}
 
-@pytest.mark.parametrize(("is_on", "is_admin"), [(False, False), (True, False), (False, True)])
-def test_flag_and_capability(tmp_path, is_on, is_admin):
-    own = {"keepConnections": is_on, "netAdmin": is_admin}
+
+def flags_in(found, prefix):
+    return [one for one in container_of(found, "speaker")["args"] if one.startswith(prefix)]
+
+
+@pytest.mark.parametrize("keeps", FLAGS)
+@pytest.mark.parametrize("is_admin", [False, True])
+def test_flag_and_capability(tmp_path, keeps, is_admin):
+    own = {"keepConnections": keeps, "netAdmin": is_admin}
     values = {"openshift": {"enabled": True}, "speaker": own}
-    components = [
-        "prometheus",
-        "openshift",
-        *["keep-connections"] * is_on,
-        *["net-admin"] * is_admin,
-    ]
-    wanted = ["NET_RAW", *["NET_ADMIN"] * (is_on or is_admin)]
+    components = ["openshift", *COMPONENTS[keeps], *["net-admin"] * is_admin]
+    wanted = ["NET_RAW", *["NET_ADMIN"] * (keeps is not False or is_admin)]
     for found in (Helm().render(values=values), kustomize(tmp_path, *components)):
-        speaker = container_of(found, "speaker")
         [constraints] = of_kind(found, "SecurityContextConstraints")
-        assert ("--keep-connections" in speaker["args"]) == is_on
-        assert speaker["securityContext"]["capabilities"]["add"] == wanted
+        assert flags_in(found, "--keep-connections") == FLAGS[keeps]
+        assert container_of(found, "speaker")["securityContext"]["capabilities"]["add"] == wanted
         assert constraints["allowedCapabilities"] == wanted
+
+
+@pytest.mark.parametrize(
+    ("own", "wanted"),
+    [
+        ({}, []),
+        ({"cordonIsMaintenance": True}, ["--cordon-is-maintenance"]),
+        ({"cordonIsMaintenance": False}, ["--cordon-is-maintenance=false"]),
+    ],
+)
+def test_a_cordon_has_three_settings(own, wanted):
+    assert flags_in(Helm().render(values={"speaker": own}), "--cordon") == wanted
+
+
+def test_the_time_limit_applies_to_the_default():
+    found = Helm().render(values={"speaker": {"keepConnectionsFor": "2h"}})
+    assert flags_in(found, "--keep-connections") == ["--keep-connections-for=2h"]
 
 
 @pytest.mark.parametrize("mask", ["0xF0000000", 0xF0000000])

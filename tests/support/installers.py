@@ -19,6 +19,7 @@ COMPONENTS: Final = (
     "frr-k8s",
     "webhooks",
     "openshift",
+    "no-keep-connections",
     "net-admin",
     "keep-connections",
     "drop-dead-endpoints",

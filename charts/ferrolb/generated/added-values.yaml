@@ -14,8 +14,8 @@ speaker.failoverTime: null
 speaker.restartGrace: null
 speaker.netAdmin: false
 speaker.replyMarkMask: null
-speaker.cordonIsMaintenance: false
-speaker.keepConnections: false
+speaker.cordonIsMaintenance: null
+speaker.keepConnections: null
 speaker.keepConnectionsFor: null
 speaker.revisionHistoryLimit: null
 speaker.startupProbe.timeoutSeconds: 5

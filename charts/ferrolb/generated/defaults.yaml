@@ -103,8 +103,8 @@ speaker:
   restartGrace: null
   netAdmin: false
   replyMarkMask: null
-  cordonIsMaintenance: false
-  keepConnections: false
+  cordonIsMaintenance: null
+  keepConnections: null
   keepConnectionsFor: null
   gratuitousARPInterval: null
   excludeInterfaces:

@@ -3,8 +3,8 @@
 {{- if and .Values.openshift.enabled .Values.speaker.enabled }}
 {{- $name := print (include "ferrolb.fullname" .) "-speaker" }}
 {{- $constraints := (.Files.Get "generated/shared.yaml" | fromYaml).securityContextConstraints }}
-{{- if or .Values.speaker.netAdmin .Values.speaker.keepConnections }}
-{{- $_ := set $constraints "allowedCapabilities" (append $constraints.allowedCapabilities "NET_ADMIN") }}
+{{- if not (include "ferrolb.hasNetAdmin" .Values.speaker) }}
+{{- $_ := set $constraints "allowedCapabilities" (without $constraints.allowedCapabilities "NET_ADMIN") }}
 {{- end }}
 {{ toYaml $constraints }}
 {{ include "ferrolb.metadata" (dict "root" . "name" $name "clusterScoped" true) }}

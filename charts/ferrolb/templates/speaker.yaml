@@ -46,14 +46,14 @@ spec:
             {{- with $own.replyMarkMask }}
             - --reply-mark-mask={{ printf "%#x" (int64 .) }}
             {{- end }}
-            {{- if $own.cordonIsMaintenance }}
-            - --cordon-is-maintenance
+            {{- if kindIs "bool" $own.cordonIsMaintenance }}
+            - --cordon-is-maintenance{{ ternary "" "=false" $own.cordonIsMaintenance }}
             {{- end }}
-            {{- if $own.keepConnections }}
-            - --keep-connections
+            {{- if kindIs "bool" $own.keepConnections }}
+            - --keep-connections{{ ternary "" "=false" $own.keepConnections }}
+            {{- end }}
             {{- with $own.keepConnectionsFor }}
             - --keep-connections-for={{ . }}
-            {{- end }}
             {{- end }}
             {{- if $own.wanConfig }}
             - --ml-wan-config

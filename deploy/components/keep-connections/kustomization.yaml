@@ -1,13 +1,12 @@
-# TCP connections survive when addresses move. Speakers get NET_ADMIN.
-# On OpenShift, list it after the openshift component, which it patches.
-# It has no effect with OVN-Kubernetes, OpenShift's default network.
+# Keeps TCP connections also where that is not the default, as with OVN-Kubernetes:
+# docs/connections.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
   - target: {kind: DaemonSet, name: speaker, labelSelector: app=metallb}
     patch: |-
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --keep-connections}
-      - {op: add, path: /spec/template/spec/containers/0/securityContext/capabilities/add/-, value: NET_ADMIN}
+      - {op: replace, path: /spec/template/spec/containers/0/securityContext/capabilities/add, value: [NET_RAW, NET_ADMIN]}
   - target: {kind: SecurityContextConstraints, name: ferrolb-speaker}
     patch: |-
-      - {op: add, path: /allowedCapabilities/-, value: NET_ADMIN}
+      - {op: replace, path: /allowedCapabilities, value: [NET_RAW, NET_ADMIN]}

@@ -34,7 +34,7 @@ BY_SCC_WITH_CHART = POD_REFUSED.variant(
 )
 BY_SCC_WITH_MANIFEST = POD_REFUSED.variant(
     _BY_SCC,
-    "apply the Kustomize component openshift, listed before net-admin and keep-connections",
+    "apply the Kustomize component openshift, listed before no-keep-connections",
     _GRANT_SCC,
 )
 BY_REQUIRED_SCC = POD_REFUSED.variant(

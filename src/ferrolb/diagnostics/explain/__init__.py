@@ -29,6 +29,7 @@ from ferrolb.diagnostics.explain.installers import Installer, installer_of
 from ferrolb.diagnostics.explain.migration.additions import additions
 from ferrolb.diagnostics.explain.migration.installed import Migration
 from ferrolb.diagnostics.explain.migration.report import check_migration, check_way_back
+from ferrolb.diagnostics.explain.net_admin import NetAdminTrial, needs_trial, trial_pod
 from ferrolb.diagnostics.explain.node import explain_node
 from ferrolb.diagnostics.explain.peer import explain_peer
 from ferrolb.diagnostics.explain.pending import can_decide, needs_all_services
@@ -62,6 +63,7 @@ __all__ = [
     "Installer",
     "Kind",
     "Migration",
+    "NetAdminTrial",
     "ServiceCounts",
     "Stage",
     "State",
@@ -92,6 +94,7 @@ __all__ = [
     "needless_moves",
     "needs_all_services",
     "needs_explanations",
+    "needs_trial",
     "next_hops",
     "node_obstacle",
     "overwritten_services",
@@ -102,5 +105,6 @@ __all__ = [
     "silent_nodes",
     "stand_ins",
     "suspected_stages",
+    "trial_pod",
     "users_of",
 ]

@@ -20,10 +20,13 @@ from ferrolb.diagnostics.report import Answer, Severity, count_of
 if TYPE_CHECKING:
     from collections.abc import Collection
 
+    from ferrolb.diagnostics.explain.net_admin import NetAdminTrial
     from ferrolb.diagnostics.snapshot import Decisions
 
 
-def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> Answer:
+def cluster_preflight(
+    decisions: Decisions, *, ignore: Collection[str] = (), trial: NetAdminTrial | None = None
+) -> Answer:
     """Return what in the cluster or its network would hinder FerroLB, each with its remedy."""
     snapshot = decisions.snapshot
     examination = Examination(decisions)
@@ -32,6 +35,12 @@ def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> 
     if not decisions.facts and not snapshot.objects.get("ConfigMap"):
         del results["strictARP"]
         unseen += ("the mode of kube-proxy",)
+    if trial and (refused := trial.finding()):
+        results["NET_ADMIN"] = [refused]
+    elif trial and trial.with_it:
+        unseen += (f"whether admission allows NET_ADMIN, since a dry run fails: {trial.with_it}",)
+    elif trial:
+        results["NET_ADMIN"] = []
     all_findings = [finding for findings in results.values() for finding in findings]
     if any(finding.code == of_cluster.POD_SECURITY.code for finding in all_findings):
         results.pop("Pod Security", None)  # whichever check has found it, this one has not passed

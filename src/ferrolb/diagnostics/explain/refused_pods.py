@@ -17,7 +17,7 @@ from ferrolb.diagnostics.explain.refusal_texts import (
     write_quantity,
 )
 from ferrolb.diagnostics.explain.settings import place_of_setting, retry_now
-from ferrolb.diagnostics.report import command, count_of
+from ferrolb.diagnostics.report import advice, command, count_of
 from ferrolb.diagnostics.snapshot import program_of
 from ferrolb.model import ObjectRef, array_at, object_at, text_at
 
@@ -35,6 +35,9 @@ _REQUIRED_SCC: Final = "openshift.io/required-scc"
 _NET_ADMIN_SCC: Final = "ferrolb-net-admin"
 _ADMITTING_SCC: Final = {"controller": "nonroot-v2", "speaker": "privileged"}
 """For each program, the narrowest of OpenShift's own SCCs that admits its Pod."""
+
+_POLICIES: Final = frozenset({Refuser.WEBHOOK, Refuser.ADMISSION_POLICY, Refuser.OTHER})
+"""The refusers that may object to `NET_ADMIN` alone."""
 
 _FAILURES: Final = frozenset({("FailedCreate", "True"), ("ReplicaSetCreateError", "False")})
 """The reason and status of each condition of a Deployment that quotes a current refusal."""
@@ -66,7 +69,7 @@ def refused_pods(snapshot: Snapshot, program: str = "") -> list[Finding]:
     """Return a finding for each workload whose Pod is refused now; `program` selects one kind."""
     shortfalls = [*_of_controller(snapshot), *_of_speakers(snapshot)]
     return [
-        _with_retry(_finding(one, shortfalls), one)
+        _with_last_steps(_finding(one, shortfalls), one)
         for one in shortfalls
         if program in {"", one.program}
     ]
@@ -269,8 +272,12 @@ def _resources_of(shortfall: _Shortfall) -> str:
     return place_of_setting(shortfall.workload, "resources", by_operator="resources")
 
 
-def _with_retry(finding: Finding, shortfall: _Shortfall) -> Finding:
-    return replace(finding, do=(*finding.do, *retry_now(shortfall.ref, shortfall.attempt)))
+def _with_last_steps(finding: Finding, shortfall: _Shortfall) -> Finding:
+    refusal = shortfall.refusal
+    is_net_admin = "NET_ADMIN" in refusal.why and refusal.by in _POLICIES
+    otherwise = (advice(of_admission.WITHOUT_NET_ADMIN),) if is_net_admin else ()
+    retry = retry_now(shortfall.ref, shortfall.attempt)
+    return replace(finding, do=(*finding.do, *otherwise, *retry))
 
 
 def _ref(workload: JsonObject, kind: str) -> ObjectRef:

@@ -24,6 +24,22 @@ REASON_EXPIRED = POD_REFUSED.variant(
     severity=Severity.WARNING,
 )
 
+WITHOUT_NET_ADMIN: Final = (
+    "or do without NET_ADMIN, so that connections break when an address moves: set the chart "
+    "value speaker.keepConnections=false, or add the Kustomize component no-keep-connections"
+)
+NET_ADMIN_REFUSED = Entry(
+    "netAdminRefused",
+    Severity.WARNING,
+    (),
+    "in namespace {namespace:q}, a speaker's Pod with NET_ADMIN would be refused: {why}",
+    ("exempt the speakers from the policy that this message names", WITHOUT_NET_ADMIN),
+    meaning="An admission policy refuses the capability `NET_ADMIN`, which the manifest and the "
+    "chart give the speakers. `preflight` finds that by a dry run, if you may create Pods.",
+    remedy="Exempt the speakers from the policy, or [turn kept connections "
+    "off](connections.md#turn-it-off).",
+)
+
 _BY_SCC: Final = "the {pod} is refused by OpenShift's SecurityContextConstraints: {why}"
 _GRANT_SCC: Final = Run("{or}let every Pod of the account {account} use the SCC {scc}")
 _DROP_ANNOTATION: Final = "or remove openshift.io/required-scc from {place}"

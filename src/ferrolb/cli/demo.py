@@ -56,7 +56,6 @@ def command(*, keep: bool, short: bool, mode: str, api: str, keep_connections: b
         kube_proxy=ProxyKind.OWN if path is None else ProxyKind.REAL,
         kube_proxy_path=path,
         keeps_connections=keep_connections,
-        has_fast_failover=True,
     )
 
     def interrupt(_number: int, _frame: object) -> None:

@@ -171,11 +171,11 @@ Examples:
     help="Connect the Pods with VXLAN, as Flannel does. Only nodes can then reach the Pods.",
 )
 @keep_connections_option
-@click.option("--cordon-is-maintenance", is_flag=True, help="Move addresses off a cordoned node.")
+@click.option("--cordon-is-maintenance", is_flag=True, help="Move all addresses at a cordon.")
 @click.option(
-    "--net-admin",
-    is_flag=True,
-    help="Give the speakers NET_ADMIN, so that they can route replies and answer ping.",
+    "--net-admin/--no-net-admin",
+    default=True,
+    help="Give the speakers NET_ADMIN, as the manifest does. Default: --net-admin.",
 )
 @click.option(
     "--failover-time",

@@ -28,8 +28,8 @@ def api_option(command: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def keep_connections_option(command: Callable[..., Any]) -> Callable[..., Any]:
-    """Add `--keep-connections`, by which the lab's connections survive an address's move."""
-    text = "Let the speakers keep TCP connections open when addresses move."
+    """Add `--keep-connections`, which the speakers need only where it is not their default."""
+    text = "Give the speakers --keep-connections. With kube-proxy, they keep them without it."
     return click.option("--keep-connections", is_flag=True, help=text)(command)
 
 

@@ -12,7 +12,6 @@ from unittest.mock import ANY
 
 import pytest
 from tests.support.api_server import wanted_kind
-from tests.support.repetitions import IS_LONG
 
 CHAPTER = (
     '"4.3.2.1" is not allowed in config',
@@ -156,9 +155,8 @@ def test_what_a_kept_demo_says_to_type_works_in_another_terminal(kept):
     kept.type(f"kubectl wait service any-address --for=jsonpath='{address}'=203.0.113.0")
 
 
-@pytest.mark.skipif(not IS_LONG, reason="left to the long profile")
-def test_the_demo_that_keeps_connections_shows_them_survive_maintenance():
-    _, _, after = demo("--keep-connections").partition("goes into maintenance")
+def test_the_demo_shows_connections_survive_maintenance(kept):
+    _, _, after = kept.shown.partition("goes into maintenance")
     scene, _, _ = after.partition("\n== ")
     assert scene.count("has moved to") == 2
     assert "\n0 of 50 open connections broke" in scene

@@ -12,13 +12,12 @@ DEADLINE_S = 300
 """It takes ten on an idle machine."""
 
 
-@pytest.mark.parametrize("flags", [(), ("--keep-connections",)])
 @pytest.mark.long
-def test_a_node_leaves_a_router_s_table_and_no_request_is_lost(flags) -> None:
+def test_a_node_leaves_a_router_s_table_and_no_request_is_lost() -> None:
     if shutil.which("bird", path="/usr/sbin") is None and shutil.which("vtysh") is None:
         pytest.skip("needs frr or bird2")
     done = subprocess.run(
-        [sys.executable, "-m", "ferrolb", "demo", "--mode=bgp", "--api", wanted_kind(), *flags],
+        [sys.executable, "-m", "ferrolb", "demo", "--mode=bgp", "--api", wanted_kind()],
         capture_output=True,
         text=True,
         timeout=DEADLINE_S,
@@ -33,4 +32,4 @@ def test_a_node_leaves_a_router_s_table_and_no_request_is_lost(flags) -> None:
     assert re.search(r"^router +10\.99\.0\.2 +64513 +Established ", done.stdout, re.MULTILINE)
     assert re.search(r"^n3 +router +10\.99\.0\.2 +64512 +64513 +up$", done.stdout, re.MULTILINE)
     assert "every one was answered" in done.stdout
-    assert ("\n0 of 50 open connections broke" in done.stdout) is bool(flags)
+    assert "\n0 of 50 open connections broke" in done.stdout

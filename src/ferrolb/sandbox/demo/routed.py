@@ -7,7 +7,6 @@ import json
 import sys
 import tempfile
 import threading
-from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -68,7 +67,7 @@ def run_bgp_demo(options: LabOptions, *, keep: bool, say: Say, is_short: bool = 
         say(up.ferrolb("get sessions"))
         _show(lab, nodes[0], ["ferrolb", "bgp"], say)
         _show_traffic(lab, nodes, say)
-        with counting_broken(lab, ADDRESS, say) if options.keeps_connections else nullcontext():
+        with counting_broken(lab, ADDRESS, say):
             _show_drain(up, lab, say)
         if keep:
             stay(up, _hint(lab), say)

@@ -21,11 +21,10 @@ REACHABLE: Final = (("named-pool", "192.168.100.5"), ("service-http", "172.31.24
 
 _DEADLINE_S: Final = 10.0
 _FAILOVER_S: Final = 15.0
-_FAILOVER_TIME: Final = (
-    "The demo's speakers have FERROLB_FAILOVER_TIME=300ms, unless you have set a time.\n"
-    "The default is 4.5 s, or 0.3 s with --keep-connections.\n"
-)
 """Until another node answers; with three nodes ten are promised."""
+_FAILOVER_TIME: Final = (
+    "By default, a node may be silent for 0.3 s; a virtual machine for 3 s; with UDP, 4.5 s.\n"
+)
 _RETURN_S: Final = 15.0
 """Until the node that was dead answers again; its speaker has to start, and to find the others."""
 

@@ -76,8 +76,7 @@ def run_demo(options: LabOptions, *, keep: bool, say: Say, is_short: bool = Fals
         if up.lab is not None and up.judge is not None:
             show_traffic(up.lab, up.judge, say)
             say("\n" + up.ferrolb("get services"))
-            if options.keeps_connections:
-                show_maintenance(up, up.lab, up.judge, say)
+            show_maintenance(up, up.lab, up.judge, say)
             show_failover(up.lab, up.judge, say)
         if keep:
             stay(up, _hint(up), say)

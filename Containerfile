@@ -6,7 +6,7 @@
 # For nodes of another architecture, add `--platform linux/amd64` or `--platform linux/arm64`.
 #
 # Like MetalLB's images, it sets no user; the manifests do. The speaker needs root to receive
-# CAP_NET_RAW, and the controller can run as any user.
+# its capabilities, and the controller can run as any user.
 ARG BASE_IMAGE=docker.io/library/debian:13-slim
 FROM $BASE_IMAGE AS builder
 RUN apt-get update \

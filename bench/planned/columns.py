@@ -14,7 +14,7 @@ class Column:
     product: Product = Product.FERROLB
     cordon_is_maintenance: bool = False
     follows_manual: bool = False
-    """Two controllers, kept connections, no failback, BFD and graceful restart."""
+    """Two controllers, no failback, BFD and graceful restart."""
 
     def families(self, protocol: str) -> tuple[int, ...]:
         """Return the IP versions that it announces; MetalLB's native BGP has no IPv6."""

@@ -22,7 +22,7 @@ from ferrolb.sandbox.lab import Lab, ProxyMode
 from ferrolb.sandbox.lab.nodes.disks import DISKS, read_groups
 
 _APPLICATION: Final = Path(__file__).with_name("application.yaml")
-_MANUAL_COMPONENTS: Final = ("high-availability", "keep-connections")
+_MANUAL_COMPONENTS: Final = ("high-availability",)
 _SPEAKER_CPU: Final = "600m"
 """For both products: a node that starts containers shall not starve its speaker."""
 _NODE_WEIGHTS: Final = {"cpu.shares": "5120", "cpu.weight": "500"}

@@ -75,7 +75,8 @@ def run_demo(options: LabOptions, *, keep: bool, say: Say, is_short: bool = Fals
         say(f"\nEvery Service got what it must, in {time.monotonic() - began:.1f} s.\n")
         if up.lab is not None and up.judge is not None:
             show_traffic(up.lab, up.judge, say)
-            say("\n" + up.ferrolb("get services"))
+            if not is_short:
+                say("\n" + up.ferrolb("get services"))
             show_maintenance(up, up.lab, up.judge, say)
             show_failover(up.lab, up.judge, say)
         if keep:

@@ -37,6 +37,14 @@ def test_a_cordon_has_three_settings(own, wanted):
     assert flags_in(Helm().render(values={"speaker": own}), "--cordon") == wanted
 
 
+@pytest.mark.parametrize(
+    ("value", "wanted"), [(None, []), (True, []), (False, ["--avoid-dead-pods=false"])]
+)
+def test_dead_pods_are_avoided_unless_that_is_turned_off(value, wanted):
+    found = Helm().render(values={"speaker": {"avoidDeadPods": value}})
+    assert flags_in(found, "--avoid-dead-pods") == wanted
+
+
 def test_the_time_limit_applies_to_the_default():
     found = Helm().render(values={"speaker": {"keepConnectionsFor": "2h"}})
     assert flags_in(found, "--keep-connections") == ["--keep-connections-for=2h"]

@@ -17,5 +17,6 @@ speaker.replyMarkMask: null
 speaker.cordonIsMaintenance: null
 speaker.keepConnections: null
 speaker.keepConnectionsFor: null
+speaker.avoidDeadPods: true
 speaker.revisionHistoryLimit: null
 speaker.startupProbe.timeoutSeconds: 5

@@ -106,6 +106,7 @@ speaker:
   cordonIsMaintenance: null
   keepConnections: null
   keepConnectionsFor: null
+  avoidDeadPods: true
   gratuitousARPInterval: null
   excludeInterfaces:
     enabled: true

@@ -55,6 +55,9 @@ spec:
             {{- with $own.keepConnectionsFor }}
             - --keep-connections-for={{ . }}
             {{- end }}
+            {{- if not $own.avoidDeadPods }}
+            - --avoid-dead-pods=false
+            {{- end }}
             {{- if $own.wanConfig }}
             - --ml-wan-config
             {{- end }}

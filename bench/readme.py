@@ -44,6 +44,12 @@ def _rows(run: Run, planned: Sequence[Sample]) -> Iterator[list[str]]:
     for name, settings in zip(("defaults", "production"), _SETTINGS.values(), strict=True):
         label = f"Time to move 200 layer-2 addresses off a dead physical node, {settings}"
         yield _row(label + _mark(run, "death"), *values_of(run, "death", f"{name}_200_s"), unit="s")
+    label = "Failed connections after a node's death: traffic policy `Cluster`, default settings"
+    yield _row(
+        label + _mark(run, "clients"),
+        *values_of(run, "clients", "owner_cluster_failed"),
+        unit="connections",
+    )
     yield _row(
         "Layer-2 connections that break when the speakers restart",
         *values_of(run, "connections", "rollout_broken"),

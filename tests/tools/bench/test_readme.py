@@ -13,6 +13,9 @@ PUBLISHED = Samples.published()
 EMPTY = "<!-- figures -->\n<!-- end of figures -->"
 
 
+REBOOTS = "reboots: traffic policy `Cluster`, default"
+
+
 def table(planned=PUBLISHED.planned):
     text = readme.with_figures(EMPTY, PUBLISHED.run, planned)
     return [line.strip("| ").split(" | ") for line in text.splitlines() if line.startswith("| ")]
@@ -31,8 +34,8 @@ def reboots(column, *totals):
 def test_each_figure_has_its_unit_or_total_and_its_runs():
     _, *rows = table()
     cells = [cell for row in rows for cell in row[1:3]]
-    figure = r"[\d.,]+( to [\d.,]+)? (s|MB|requests|of 50) \((1 run|\d+ runs)\)"
-    assert len(cells) == 16
+    figure = r"[\d.,]+( to [\d.,]+)? (s|MB|requests|connections|of 50) \((1 run|\d+ runs)\)"
+    assert len(cells) == 18
     assert [cell for cell in cells if not re.fullmatch(figure, cell)] == []
 
 
@@ -48,12 +51,12 @@ def test_each_figure_has_its_unit_or_total_and_its_runs():
 )
 def test_only_a_clear_difference_has_a_winner(ours, cell, better):
     rows = table([*reboots("defaults", *ours), *reboots("metallb", 58, 67, 68)])
-    (row,) = (row for row in rows if "`Cluster`, default settings" in row[0])
+    (row,) = (row for row in rows if REBOOTS in row[0])
     assert row[1:] == [cell, "58 to 68 requests (3 runs)", better]
 
 
 def test_a_row_without_a_run_is_no_tie():
-    (row,) = (row for row in table(reboots("metallb", 5)) if "`Cluster`, default" in row[0])
+    (row,) = (row for row in table(reboots("metallb", 5)) if REBOOTS in row[0])
     assert row[1:] == ["not measured", "5 requests (1 run)"]
 
 

@@ -14,8 +14,9 @@ speaker.failoverTime: null
 speaker.restartGrace: null
 speaker.netAdmin: false
 speaker.replyMarkMask: null
-speaker.cordonIsMaintenance: false
-speaker.keepConnections: false
+speaker.cordonIsMaintenance: null
+speaker.keepConnections: null
 speaker.keepConnectionsFor: null
+speaker.avoidDeadPods: true
 speaker.revisionHistoryLimit: null
 speaker.startupProbe.timeoutSeconds: 5

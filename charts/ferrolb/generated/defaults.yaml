@@ -103,9 +103,10 @@ speaker:
   restartGrace: null
   netAdmin: false
   replyMarkMask: null
-  cordonIsMaintenance: false
-  keepConnections: false
+  cordonIsMaintenance: null
+  keepConnections: null
   keepConnectionsFor: null
+  avoidDeadPods: true
   gratuitousARPInterval: null
   excludeInterfaces:
     enabled: true

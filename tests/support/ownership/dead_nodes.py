@@ -70,7 +70,8 @@ class MarkingRun(Run):
             nodes.watch_also(self._met[process])
             process.act()
         if process.node.has_api:
-            self._verdicts.on_report(process.node.name, nodes.silence_report(), now=self.now)
+            report = nodes.silence_report(has_flows=True)
+            self._verdicts.on_report(process.node.name, report, now=self.now)
 
     def _reaches(self, node, other):
         ways = ["echo"] if node.no_gossip or other.no_gossip else ["echo", "tcp"]

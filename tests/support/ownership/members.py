@@ -66,6 +66,7 @@ class _Metadata:
             is_starting=True,
             failover_s=process.times.long_s if tells_times else None,
             short_failover_s=setup.short_failover_s,
+            is_move_harmless=setup.is_move_harmless,
         )
 
     def encode(self):
@@ -78,7 +79,7 @@ class _Metadata:
         process.world.after(WAY_S, process.world.gossip)
         self._on.described(self.encode())
 
-    publish_failover_time = Ignoring().call
+    publish_harmless = Ignoring().call
 
 
 class _Discovery:

@@ -35,7 +35,7 @@ class Program:
         report = Report(
             protocol=node.protocol,
             keeps_connections=setup.keeps_connections,
-            cordon_is_maintenance=setup.cordon_is_maintenance,
+            cordon_is_maintenance=setup.cordon_is_maintenance or None,
         )
         self.own_abilities = with_report(MARK, report)
         """Its gossip metadata. Protocol 0 is `--failover-profile=metallb`."""
@@ -107,12 +107,12 @@ class Program:
 
     def has_failed_link(self):
         """Return whether the card has been without a carrier, or then muted, for too long."""
-        name = self.node.port.name
+        name, times = self.node.port.name, self.times
         self._links.follow(
             {port.name: port for port in self.ports},
             unplugged={name} if self.node.no_carrier else set(),
             muted=self.announcer.choice.muted,
-            wait_s=self.times.long_s,
+            wait_s=times.short_s if self.world.setup.is_move_harmless else times.long_s,
             now=self.world.now,
         )
         return name not in self._links.working

@@ -37,15 +37,18 @@ class Settings:
     times: FailoverTimes
     is_production: bool = False
     """Whether all that docs/production.md advises is set."""
+    keeps_connections: bool = True
+    """Speakers do so if they have `NET_ADMIN`, which MetalLB's operator does not grant."""
 
-    @property
-    def failover_s(self):
-        """The failover time of a node whose speaker runs."""
-        return self.times.short_s if self.is_production else self.times.long_s
+    def moves_harmlessly(self, app):
+        return self.keeps_connections and not app.has_udp
 
-    @property
-    def is_default(self):
-        return not self.is_production and self.times.short_s < self.times.long_s
+    def failover_s(self, app):
+        """Return the failover time of an app's address on a node whose speaker runs."""
+        return self.times.short_s if self.moves_harmlessly(app) else self.times.long_s
+
+    def waits_like_metallb(self, app):
+        return self.times.short_s < self.times.long_s and not self.moves_harmlessly(app)
 
 
 SETTINGS = {
@@ -55,8 +58,14 @@ SETTINGS = {
     "defaults-virtual": Settings(FailoverTimes(4.5, 3.0)),
     "production-metal": Settings(FailoverTimes(4.5, 0.3), is_production=True),
     "virtual": Settings(FailoverTimes.fixed(3.0)),
+    "operator": Settings(FailoverTimes(4.5, 0.3), keeps_connections=False),
+    "operator-metal": Settings(FailoverTimes.fixed(0.3), keeps_connections=False),
+    "operator-virtual": Settings(FailoverTimes.fixed(3.0), keeps_connections=False),
 }
-"""`metal` and `virtual` have a `--failover-time`; the others choose theirs."""
+"""`FailoverTimes.fixed` stands for a `--failover-time`.
+
+A route that flaps breaks only connections that are not kept, so the `operator` settings show it.
+"""
 
 _PRODUCTION = objects.joined(
     objects.flags("speaker", keeps_connections=True, cordon_is_maintenance=True),

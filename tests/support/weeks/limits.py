@@ -1,5 +1,6 @@
 """The documented limits, each with the rule that recognizes it in any week."""
 
+from math import inf
 from typing import NamedTuple
 
 from tests.support.limits import Limits
@@ -19,6 +20,8 @@ PASSING_ENDS_S = 5.0
 """After so long a silence, no packet is passed to a node any more."""
 NEWS_S = 2.0
 """After its link has returned, a node waits so long for another speaker."""
+GOSSIP_S = 0.5
+"""Until the other speakers know that a node has withdrawn a route."""
 
 _HARMLESS = (Kind.UPDATE, Kind.UPGRADE, Kind.CRASH, Kind.API, Kind.CONTROLLER, Kind.BLOCK)
 _SILENCES = (Kind.CUT, Kind.CABLE, Kind.SWITCH, Kind.PAUSE, Kind.SUSPEND)
@@ -43,22 +46,31 @@ class Breach(NamedTuple):
 def reasons_to_move(world, workload):
     """Return the steps of today that may move an app's traffic."""
     app = workload.app
-    if _would_metallb_stay(world, app):
+    if app.way is Way.LAYER2 and world.settings.waits_like_metallb(app) and _is_short_day(world):
         return []
+    has_restarts = any(_today(world, node, Trouble.NO_SPEAKER) for node in world.machines)
+    cordons_count = world.heeds_cordons(workload) or has_restarts  # a cordon ends the grace
     return [
         step
         for step in world.steps_today
         if step.kind not in _HARMLESS
         and (step.kind not in APP_KINDS or step.target == app.name)
+        and (step.kind is not Kind.CORDON or cordons_count)
         and (step.kind is not Kind.ROUTER or app.way is Way.BGP)
     ]
 
 
-def _would_metallb_stay(world, app):
-    """Return whether the defaults meet only one short fault, in which MetalLB moves nothing."""
+def would_metallb_keep(world, workload):
+    """Return whether today's only fault is too short for MetalLB, and no setting asks for haste."""
+    settings, app = world.settings, workload.app
+    has_bfd = app.way is Way.BGP and settings.is_production
+    is_hasty = not (settings.keeps_connections or settings.waits_like_metallb(app))
+    return _is_short_day(world) and not (has_bfd or is_hasty)
+
+
+def _is_short_day(world):
     steps = [step for step in world.steps_today if step.kind not in (Kind.API, Kind.CONTROLLER)]
-    is_short = len(steps) == 1 and _is_short_fault(steps[0])
-    return is_short and world.settings.is_default and app.way is Way.LAYER2
+    return len(steps) == 1 and _is_short_fault(steps[0])
 
 
 def _today(world, node, *troubles):
@@ -67,7 +79,7 @@ def _today(world, node, *troubles):
 
 def _should_be_kept(breach, world):
     """Return whether a connection has broken although the speakers keep connections."""
-    return breach.connection is not None and world.settings.is_production
+    return breach.connection is not None and world.settings.keeps_connections
 
 
 def _is_short_fault(step):
@@ -130,8 +142,9 @@ def dead_successor_at_the_end_of_the_grace(breach, world):
         return False
     owner = world.clients_of(breach.workload).owner
     others = (world.machines[node] for node in world.machines.keys() - {owner})
+    failover_s = world.settings.failover_s(breach.workload.app)
     return any(machine.is_silent for machine in others) and any(
-        clock.now() < max(absence.began, sign.began) + world.settings.failover_s
+        clock.now() < max(absence.began, sign.began) + failover_s
         for absence, sign in _signs_of_a_shutdown(world, owner)
     )
 
@@ -151,8 +164,9 @@ def no_grace_after_a_node_has_seemed_dead(breach, world):
     if breach.fault is not Fault.NEW_CLIENT or any(world.machines[n].is_working for n in serving):
         return False
     owner = world.clients_of(breach.workload).owner
+    failover_s = world.settings.failover_s(breach.workload.app)
     return any(
-        absence.overlaps(silence) and silence.ended - silence.began > world.settings.failover_s
+        absence.overlaps(silence) and silence.ended - silence.began > failover_s
         for absence in world.machines[owner].spans(Trouble.NO_SPEAKER, since=clock.now())
         for silence in _today(world, owner, *SILENT)
     )
@@ -210,13 +224,14 @@ def restart_without_graceful_restart(breach, world):
     if breach.fault is Fault.NEEDLESS_MOVE:
         return all(world.machines[node].has(Trouble.NO_SPEAKER) for node in breach.nodes)
     has_restarted = any(_today(world, node, Trouble.NO_SPEAKER) for node in world.machines)
-    return has_restarted and breach.fault is Fault.BUSY_CONNECTION
+    is_lost = breach.fault is Fault.BUSY_CONNECTION and not world.settings.keeps_connections
+    return has_restarted and is_lost
 
 
 @LIMITS.stated("failover.md", "When the grace ends early")
 def no_stand_in_after_all_have_restarted(breach, world):
     """The address moves for a new client, and takes the connections that are not kept."""
-    is_lost = breach.connection is not None and not world.settings.is_production
+    is_lost = breach.connection is not None and not world.settings.keeps_connections
     is_move = breach.fault is Fault.NEEDLESS_MOVE or is_lost
     if not is_move or breach.workload.app.way is not Way.LAYER2:
         return False
@@ -268,7 +283,7 @@ def dead_node_or_stopped_pod(breach, world):
 @LIMITS.stated("concepts.md", "What happens to connections")
 def move_after_a_change_of_the_fit_nodes(breach, world):
     """After short faults the address must be back before an idle connection notices."""
-    if not breach.follows_change or world.settings.is_production:
+    if not breach.follows_change or world.settings.keeps_connections:
         return False
     reasons = reasons_to_move(world, breach.workload)
     if breach.connection.is_idle:
@@ -336,9 +351,12 @@ def long_silence_of_a_carrier(breach, world):
 
 @LIMITS.stated("connections.md", "When a carrier is silent")
 def silence_of_a_routed_carrier(breach, world):
-    if not _should_be_kept(breach, world) or breach.workload.app.way is not Way.BGP:
+    """A carrier that has withdrawn its route, as after a cordon, is awaited."""
+    if not _should_be_kept(breach, world) or breach.connection.is_idle:
         return False
-    return not breach.connection.is_idle and bool(_today(world, breach.connection.node, *SILENT))
+    node = breach.connection.node
+    routed_at = world.routed_at[breach.workload].get(node, -inf)
+    return any(silence.began < routed_at + GOSSIP_S for silence in _today(world, node, *SILENT))
 
 
 @LIMITS.stated("connections.md", "When a carrier is silent")
@@ -347,7 +365,7 @@ def silence_of_a_carrier_that_seems_to_shut_down(breach, world):
         return False
     node = breach.connection.node
     return any(
-        silence.overlaps(sign)
+        silence.overlaps(absence)
         for silence in _today(world, node, *SILENT)
-        for sign in _today(world, node, Trouble.CORDONED, Trouble.NO_SPEAKER)
+        for absence in _today(world, node, Trouble.NO_SPEAKER)
     )

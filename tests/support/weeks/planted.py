@@ -2,16 +2,19 @@
 
 import asyncio
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
 from tests.support.weeks.outcome import Fault
 
-from ferrolb.decisions.announce import Advertise, election, sharers
+from ferrolb.decisions.announce import Advertise, View, election, sharers
+from ferrolb.decisions.connections import peers
 from ferrolb.decisions.failover import Ownership
 from ferrolb.decisions.liveness import FailoverTimes
 from ferrolb.platform import clock
 from ferrolb.protocols.arp_ndp import Announcer
+from ferrolb.speaker.connections.ways import Ways
 from ferrolb.speaker.members.metadata import GossipMetadata
 
 
@@ -34,6 +37,35 @@ def _slow_failover(monkeypatch):
 
 def _hasty_failover(monkeypatch):
     _force_argument(monkeypatch, GossipMetadata, times=FailoverTimes.fixed(0.3))
+
+
+def _never_harmless(monkeypatch):
+    monkeypatch.setattr(GossipMetadata, "publish_harmless", lambda *_, **__: None)
+
+
+def _no_wait_for_carriers(monkeypatch):
+    monkeypatch.setattr(peers, "HOLD_S", 1.0)
+
+
+def _ignored_cordons(monkeypatch):
+    monkeypatch.setattr(View, "cordoned_for", lambda *_: frozenset())
+
+
+def _cordons_for_all(monkeypatch):
+    real = View.cordoned_for
+    monkeypatch.setattr(
+        View, "cordoned_for", lambda view, service: real(view, replace(service, has_flows=False))
+    )
+
+
+def _relay_without_end(monkeypatch):
+    real = Ways.passing
+
+    def passing(*args, **words):
+        right = real(*args, **words)
+        return replace(right, back=dict.fromkeys(right.back, right.own))
+
+    monkeypatch.setattr(Ways, "passing", passing)
 
 
 def _no_restart_grace(monkeypatch):
@@ -91,14 +123,30 @@ def _withdrawal_without_the_port(monkeypatch):
 
 _ON_LAYER2 = "week metal n1 n2 n3; app a l2 Cluster 10.0.0.10 n1 n2 n3; day; "
 _BY_DEFAULT = _ON_LAYER2.replace("metal", "defaults")
-_WITH_BGP = "week virtual n1 n2; app b bgp Cluster 10.7.0.10 n1 n2; day; "
+_WITH_UDP = _BY_DEFAULT.replace("Cluster", "Pair")
+_WITH_BGP = "week operator-virtual n1 n2; app b bgp Cluster 10.7.0.10 n1 n2; day; "
 
 PLANTED = {
     "a failover of 5 s instead of 0.3": Planted(
         _slow_failover, _ON_LAYER2 + "at 0 cut a for 8", Fault.CACHED_CLIENT
     ),
-    "a default that moves an address sooner than MetalLB": Planted(
-        _hasty_failover, _BY_DEFAULT + "at 0 cut a for 4", Fault.NEEDLESS_MOVE
+    "a default that moves an address with UDP sooner than MetalLB": Planted(
+        _hasty_failover, _WITH_UDP + "at 0 cut a for 4", Fault.NEEDLESS_MOVE
+    ),
+    "a default that moves an address with only TCP late": Planted(
+        _never_harmless, _BY_DEFAULT + "at 0 cut a for 8", Fault.CACHED_CLIENT
+    ),
+    "a silent carrier that is not awaited": Planted(
+        _no_wait_for_carriers, _BY_DEFAULT + "at 0 cut a for 4", Fault.SHORT_FAULT
+    ),
+    "a cordon that moves nothing": Planted(
+        _ignored_cordons, _BY_DEFAULT + "at 0 cordon a for 6", Fault.NOT_DRAINED
+    ),
+    "a cordon that moves UDP": Planted(
+        _cordons_for_all, _WITH_UDP + "at 0 cordon a for 6", Fault.NEEDLESS_MOVE
+    ),
+    "replies that go to no end of the tunnel": Planted(
+        _relay_without_end, _BY_DEFAULT + "at 0 cordon a for 24", Fault.LONG_STALL
     ),
     "a restart that moves the address": Planted(
         _no_restart_grace, _ON_LAYER2 + "at 0 update a for 2", Fault.NEEDLESS_MOVE

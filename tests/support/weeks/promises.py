@@ -76,7 +76,7 @@ class Moves:
         if self._workload.created_at is None or _lacks_router(world, self._workload):
             return (set(), set())
         able = set(filter(self._has_speaker, world.serving(self._workload)))
-        marked = set(filter(world.is_in_maintenance, able))
+        marked = world.in_maintenance(self._workload)
         ready = set(filter(self._has_ready_pod, able))
         return (able - marked or able, ready - marked or ready)
 

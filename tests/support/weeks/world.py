@@ -17,12 +17,16 @@ class World:
         self.story = story
         self.settings = SETTINGS[story.settings]
         self.cluster = cluster
+        for node in story.nodes:
+            cluster[node].has_net_admin = self.settings.keeps_connections
         self.machines = Machines(cluster, story)
         self.kubernetes = Kubernetes(cluster, self.machines, story.apps)
         self.workloads = list(self.kubernetes.workloads.values())
         self.router = Router(cluster, self.machines, story, has_bfd=self.settings.is_production)
         self.segment = Segment(cluster, story)
         self.connections = Connections(self)
+        self.routed_at = {workload: {} for workload in self.workloads}
+        """When the router has last had a route from each node, or a backup."""
         self.day_began = clock.now()
         self.steps_today = []
         """Those that have begun."""
@@ -49,6 +53,9 @@ class World:
         for workload in self.workloads:
             if clients := self.clients_of(workload):
                 clients.tick(serving=self.serving(workload))
+            else:
+                nodes = self.offers(workload) | self.router.backups(workload.app.ip)
+                self.routed_at[workload] |= dict.fromkeys(nodes, clock.now())
 
     def clients_of(self, workload):
         """Return an app's clients on layer 2; None with BGP."""
@@ -65,14 +72,20 @@ class World:
         is_routed = workload.app.way is Way.BGP
         return self.router.offers(workload.app.ip) if is_routed else self.entrances(workload)
 
-    def is_in_maintenance(self, node):
-        """A cordon counts only if all running speakers have the flag for it."""
-        machine = self.machines[node]
-        if machine.has(Trouble.MAINTENANCE):
-            return True
+    @property
+    def has_cordon_flag(self):
+        """Whether all running speakers have `--cordon-is-maintenance`."""
         speakers = self.machines.keys() & self.cluster.tasks.keys()
-        all_heed_cordons = self.settings.is_production or speakers <= {*self.story.cordon_flag}
-        return machine.has(Trouble.CORDONED) and all_heed_cordons
+        return self.settings.is_production or speakers <= {*self.story.cordon_flag}
+
+    def heeds_cordons(self, workload):
+        return self.settings.moves_harmlessly(workload.app) or self.has_cordon_flag
+
+    def in_maintenance(self, workload):
+        """Return the nodes that should leave an app's traffic to others."""
+        cordon = (Trouble.CORDONED,) if self.heeds_cordons(workload) else ()
+        machines = self.machines.values()
+        return {one.name for one in machines if one.has(Trouble.MAINTENANCE, *cordon)}
 
     def serving(self, workload):
         """Return the nodes that would serve a client's request, if it was sent to them."""

@@ -26,6 +26,7 @@ GOSSIP_S = 0.5
 _HARMLESS = (Kind.UPDATE, Kind.UPGRADE, Kind.CRASH, Kind.API, Kind.CONTROLLER, Kind.BLOCK)
 _SILENCES = (Kind.CUT, Kind.CABLE, Kind.SWITCH, Kind.PAUSE, Kind.SUSPEND)
 _CLIENTS = (Fault.CACHED_CLIENT, Fault.NEW_CLIENT)
+_OF_ONE_NODE = (Fault.BAD_ROUTE, Fault.DEAD_POD, Fault.AVOIDED_POD)
 
 
 class Breach(NamedTuple):
@@ -39,8 +40,8 @@ class Breach(NamedTuple):
 
     @property
     def key(self):
-        """What stays the same while it lasts. Each bad route is a breach of its own."""
-        return (self.fault, *self.nodes) if self.fault is Fault.BAD_ROUTE else self.fault
+        """What stays the same while it lasts. Some faults are a breach for each node."""
+        return (self.fault, *self.nodes) if self.fault in _OF_ONE_NODE else self.fault
 
 
 def reasons_to_move(world, workload):

@@ -16,6 +16,7 @@ from ferrolb.platform import clock
 from ferrolb.protocols.arp_ndp import Announcer
 from ferrolb.speaker.connections.ways import Ways
 from ferrolb.speaker.members.metadata import GossipMetadata
+from ferrolb.speaker.steering.pods import PodIndex
 
 
 class Planted(NamedTuple):
@@ -66,6 +67,21 @@ def _relay_without_end(monkeypatch):
         return replace(right, back=dict.fromkeys(right.back, right.own))
 
     monkeypatch.setattr(Ways, "passing", passing)
+
+
+def _no_steering(monkeypatch):
+    monkeypatch.setattr(PodIndex, "pairs", lambda *_: ())
+
+
+def _lasting_steering(monkeypatch):
+    real = PodIndex.pairs
+    ever_dead = set()
+
+    def pairs(index, dead):
+        ever_dead.update(dead)
+        return real(index, frozenset(ever_dead))
+
+    monkeypatch.setattr(PodIndex, "pairs", pairs)
 
 
 def _no_restart_grace(monkeypatch):
@@ -147,6 +163,12 @@ PLANTED = {
     ),
     "replies that go to no end of the tunnel": Planted(
         _relay_without_end, _BY_DEFAULT + "at 0 cordon a for 24", Fault.LONG_STALL
+    ),
+    "new connections to a dead node's Pods": Planted(
+        _no_steering, _BY_DEFAULT + "at 0 cut a for 4", Fault.DEAD_POD
+    ),
+    "Pods that stay idle after their node's return": Planted(
+        _lasting_steering, _BY_DEFAULT + "at 0 cut a for 4", Fault.AVOIDED_POD
     ),
     "a restart that moves the address": Planted(
         _no_restart_grace, _ON_LAYER2 + "at 0 update a for 2", Fault.NEEDLESS_MOVE

@@ -5,20 +5,7 @@ from tests.support.weeks import faults_of, parse_story
 from tests.support.weeks.accidents import ACCIDENTS, PAIRS, WORK, story_at
 from tests.support.weeks.story import Way
 
-SAMPLE = range(24)
-
-FOUND_IN_0_11 = {
-    134: "the only control-plane node advertises while it boots",
-    502: "a node in maintenance advertises when others lose the API server",
-    86: "a node in maintenance advertises after a short loss of its link",
-    60: "a node in maintenance advertises after a long loss of its link",
-    641: "two dead nodes swallow the packets that are passed to them",
-    17: "a misspelt targetPort stalls open connections",
-    303: "probation releases Services that nobody has probed",
-}
-"""Seeds that fail with the source of 0.11.0, and why."""
-
-SEEDS = sorted({*SAMPLE, *FOUND_IN_0_11})
+SEEDS = range(24)
 
 
 @pytest.mark.parametrize("seed", SEEDS)

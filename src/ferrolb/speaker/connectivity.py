@@ -41,10 +41,12 @@ class Connectivity:
         ports: Iterable[tuple[Witness, int]] = (),
         since: float,
         limit_s: float,
+        trust_s: float = AGAIN_S,
     ) -> bool:
         """Return after `limit_s` whether a witness answers, or one of its `ports` does.
 
-        `since` is when the silence began that is to be judged.
+        `since` is when the silence began that is to be judged. A host that has answered ARP or NDP
+        in that silence is asked again only after `trust_s`.
         """
         witnesses = self._witnesses
         began = clock.now()
@@ -53,7 +55,10 @@ class Connectivity:
                 if not witness.interface:
                     echoes.send(witness.host)
                     witnesses.on_request(witness, now=began)
-                elif began >= witnesses.asked_at(witness) + AGAIN_S:
+                    continue
+                last_at = witnesses.asked_at(witness)
+                has_answered = witnesses.has_reply([witness], since=max(since, last_at))
+                if began >= last_at + (trust_s if has_answered else AGAIN_S):
                     self._request(witness, began)
             asked_at = {witness: witnesses.asked_at(witness) for witness in asked}
             connecting = (self._connect(each, port, limit_s) for each, port in ports)

@@ -6,6 +6,7 @@ import asyncio
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.liveness import SLOWEST_BEAT_S, Witness
+from ferrolb.protocols.arp_ndp import WINDOW_S
 from ferrolb.speaker.members.subscriber import Subscriber
 
 if TYPE_CHECKING:
@@ -93,4 +94,5 @@ class CarrierMonitor:
             ports=[(Witness(each.ip), each.port) for each in gossip if is_thorough],
             since=since,
             limit_s=limit_s,
+            trust_s=WINDOW_S,  # a takeover needs the rest of the ARP rate limit just now
         )

@@ -18,6 +18,9 @@ HISTORY = (
     "fact * lanes",
     "gauge * metallb_k8s_client_config_loaded_bool",  # whether any load was free of errors
     "state controller freedAddresses",
+    "state * drained=True",  # only 5 s after the start, and after the last address has gone
+    "state * drained=False the speaker has just started",
+    "state * drained=False connections to former addresses",
 )
 """These tell what has happened, not what is."""
 
@@ -55,13 +58,31 @@ async def follow(cluster, patch, *, takes_s, reported_s):
 
 
 def assert_like(fresh, soon, later, *, remembered=(), after):
-    def present(sight):
-        return sight.lines - sight.matching(*HISTORY, *remembered)
+    def traffic(sight):
+        return sight.matching(*TRAFFIC) - _to_former_nodes(sight)
 
-    _assert_same(soon.matching(*TRAFFIC), fresh.matching(*TRAFFIC), f"after {after}, traffic")
+    def present(sight):
+        return sight.lines - sight.matching(*HISTORY, *remembered) - _to_former_nodes(sight)
+
+    _assert_same(traffic(soon), traffic(fresh), f"after {after}, traffic")
     _assert_same(present(later), present(fresh), f"after {after}, reports")
     warnings = fresh.matching("event * Warning") - fresh.matching(*remembered)
     _assert_same(later.lines & warnings, warnings, f"after {after}, events")
+
+
+def _to_former_nodes(sight):
+    """Return the rules that pass a Service's packets to a node that no longer announces it.
+
+    They stay for some seconds, until that node has found that it has no connections.
+    """
+    found = set()
+    for line in sight.matching("rule * pass "):
+        *_, ip, _, hop = line.split()
+        name = f"n{hop.rpartition('.')[2]}"
+        is_announced = sight.matching(f"answer {ip} by {name}", f"route {ip}/* from {name}")
+        if f"address * {ip}" in sight and not is_announced:
+            found.add(line)
+    return found
 
 
 def _assert_same(found, expected, what):

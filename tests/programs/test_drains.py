@@ -47,7 +47,7 @@ async def test_kept_connections_pass_by_a_node_without_a_speaker_once_it_is_sile
     is_cordoned, is_silent, after_s, next_hop
 ):
     objects = (bgp_ad(), peer_object(), service_at("web", IP), slice_of("web", *NODES))
-    async with started(*objects, nodes=NODES, keeps_connections=True) as cluster:
+    async with started(*objects, nodes=NODES) as cluster:
         cordon(cluster, "n1", is_cordoned=is_cordoned)
         await cluster.stop("n1")
         cluster["n1"].is_cut = is_silent
@@ -80,7 +80,7 @@ async def test_a_terminating_pod_holds_its_address_while_it_answers(pod, ip, old
     delay_s, moves_at = PODS[pod]
     version = ip_address(ip).version
     objects = (advertisement(), service_at("web", ip), slice_of("web", old, version=version))
-    async with started(*objects) as cluster:
+    async with started(*objects, keeps_connections=False) as cluster:
         now = asyncio.get_running_loop().time
         began = now()
         cluster.network.pod_delay_s = lambda *_: delay_s(now() - began)
@@ -100,7 +100,8 @@ def polled(cluster):
 
 @in_virtual_time
 async def test_only_a_terminating_pod_is_polled_and_only_a_ready_one_replaces_it():
-    async with started(advertisement(), service_at("web", IP), slice_of("web", "n1")) as cluster:
+    objects = (advertisement(), service_at("web", IP), slice_of("web", "n1"))
+    async with started(*objects, keeps_connections=False) as cluster:
         assert not polled(cluster)
         cluster.network.pod_delay_s = lambda *_: inf
         cluster.apply(slice_of("web", ending=["n1"]))
@@ -118,7 +119,7 @@ async def test_an_answer_for_one_sharer_counts_for_all(silent_ports, owner):
     ports = {"web": 80, "admin": 81}
     services = [service_at(name, IP, port=port) for name, port in ports.items()]
     slices = [slice_of(name, "n1", port=port) for name, port in ports.items()]
-    async with started(advertisement(), *services, *slices) as cluster:
+    async with started(advertisement(), *services, *slices, keeps_connections=False) as cluster:
         cluster.network.pod_delay_s = lambda _ip, port: inf if port in silent_ports else 0
         for name, port in ports.items():
             cluster.apply(slice_of(name, "n2", ending=["n1"], port=port))

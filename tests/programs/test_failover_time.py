@@ -12,7 +12,15 @@ from tests.programs.objects import (
     LAYER2,
     LOCAL,
     NODES,
+    NOT_KEEPING,
+    SECOND,
+    SECOND_IP,
     SELECTED,
+    SHARING,
+    TWO_ADDRESSES,
+    WEB,
+    annotated,
+    assigned,
     flags,
     joined,
     labelled,
@@ -20,6 +28,7 @@ from tests.programs.objects import (
     node,
     node_ip,
     pods,
+    service,
     spec,
 )
 from tests.programs.places import announcers, led_to
@@ -31,6 +40,7 @@ from ferrolb.platform import clock
 THREE = node("n3") | pods(*NODES)
 DEFAULTS = flags("gossip", failover_times=FailoverTimes(), failover_time_source="metal")
 VIRTUAL = flags("gossip", failover_times=FailoverTimes(short_s=3.0))
+UDP = [{"port": 53, "protocol": "UDP"}]
 LONG_S = 4.5
 LATE_S = 0.6
 """The pause between two pings, and the checks before a takeover."""
@@ -65,9 +75,10 @@ def later(seconds, function, *arguments):
     asyncio.get_running_loop().call_later(seconds, function, *arguments)
 
 
+@pytest.mark.parametrize("unkept", [NOT_KEEPING, spec(WEB, ports=UDP)], ids=["turned off", "UDP"])
 @in_virtual_time
-async def test_a_pause_moves_nothing_and_a_death_takes_the_long_time():
-    async with three() as cluster:
+async def test_a_pause_moves_nothing_and_a_death_takes_the_long_time(unkept):
+    async with three(unkept) as cluster:
         cluster.unplug("n1")
         later(4.2, cluster.plug, "n1")
         for request in range(20):  # as from `arping -b`
@@ -79,14 +90,14 @@ async def test_a_pause_moves_nothing_and_a_death_takes_the_long_time():
 @pytest.mark.parametrize(
     ("settings", "seconds"),
     [
+        ({}, 0.3),
         (KEEPING, 0.3),
-        (KEEPING | VIRTUAL, 3),
-        (flags("n1", keeps_connections=True), LONG_S),
-        (joined(KEEPING, flags("n1", keeps_connections=False)), LONG_S),
-        (joined(KEEPING, flags("n3", keeps_connections=False)), LONG_S),
-        (KEEPING | flags("gossip", failover_times=FailoverTimes.fixed(2)), 2),
+        (VIRTUAL, 3),
+        (NOT_KEEPING | flags("n1", keeps_connections=True), LONG_S),
+        (flags("n1", keeps_connections=False), LONG_S),
+        (flags("n3", keeps_connections=False), LONG_S),
     ],
-    ids=["all", "virtual", "only the owner", "not the owner", "not a successor", "explicit"],
+    ids=["default", "flag", "virtual", "only the owner", "not the owner", "not a successor"],
 )
 @in_virtual_time
 async def test_the_time_is_short_if_all_keep_connections(settings, seconds):
@@ -98,7 +109,7 @@ async def test_the_time_is_short_if_all_keep_connections(settings, seconds):
 async def test_a_node_that_cannot_succeed_need_not_keep_connections():
     chosen = [labelled(f"Node {name}", "chosen", "yes") for name in ("n1", "n2")]
     lacking = flags("n3", keeps_connections=False)
-    async with three(KEEPING, lacking, spec(LAYER2, nodeSelectors=SELECTED), *chosen) as cluster:
+    async with three(lacking, spec(LAYER2, nodeSelectors=SELECTED), *chosen) as cluster:
         await assert_failover_takes(cluster, 0.3)
 
 
@@ -111,34 +122,54 @@ async def test_the_flag_without_net_admin_leaves_the_time_long(name):
         await assert_failover_takes(cluster, LONG_S)
 
 
+@in_virtual_time
+async def test_the_time_follows_a_firewall_that_comes_and_goes():
+    async with running(NODES[:2], DEFAULTS) as cluster:
+        for is_blocked in (True, False):
+            cluster["n2"].drops_tunnel = is_blocked
+            await asyncio.sleep(15)
+            assert (ip_address(IP) in cluster["n2"].rules["connections"].first) != is_blocked
+        await assert_failover_takes(cluster, 0.3)
+
+
 @pytest.mark.parametrize(
-    ("filtered", "seconds"),
-    [({"n1": "eth1"}, LONG_S), ({"n2": "eth1"}, LONG_S), (dict.fromkeys(NODES, "eth0"), 0.3)],
-    ids=["the owner's port", "the successor's port", "only the gossip's network"],
+    "udp",
+    [
+        spec(SECOND, ports=UDP),
+        spec(SECOND, ports=[{"port": 80, "protocol": "TCP"}, {"port": 80, "protocol": "SCTP"}]),
+        joined(
+            service("dns", ports=UDP),
+            assigned("Service default/dns", SECOND_IP),
+            *(annotated(key, SHARING) for key in (SECOND, "Service default/dns")),
+        ),
+    ],
+    ids=["UDP", "TCP and SCTP", "shared with UDP"],
 )
 @in_virtual_time
-async def test_a_source_filter_counts_on_the_clients_network(filtered, seconds):
-    async with three(KEEPING, SECOND_NETWORK, for_s=0) as cluster:
-        for name, interface in filtered.items():
-            cluster[name].source_filters.add(interface)
-        sight = await cluster.after(CALM_S)
-        is_passed_on = ip_address(IP) in cluster["n2"].rules["connections"].first
-        assert is_passed_on == (seconds < LONG_S)
-        assert (
-            bool(sight.matching("fact n* connections.obstacle=the network on eth1")) != is_passed_on
-        )
-        await assert_failover_takes(cluster, seconds)
-
-
-@in_virtual_time
-async def test_the_time_follows_a_source_filter_that_comes_and_goes():
-    async with running(NODES[:2], DEFAULTS, KEEPING) as cluster:
-        for has_filter in (True, False):
-            for name in NODES[:2]:
-                cluster[name].source_filters = {"eth0"} if has_filter else set()
-            await asyncio.sleep(65)
-            assert (ip_address(IP) in cluster["n2"].rules["connections"].first) != has_filter
+async def test_an_address_with_flows_waits_and_does_not_slow_its_neighbour(udp):
+    second = joined(TWO_ADDRESSES, service("www"), assigned(SECOND, SECOND_IP), udp)
+    async with three(second) as cluster:
+        since = clock.now()
         await assert_failover_takes(cluster, 0.3)
+        await asyncio.sleep(LONG_S)
+        moved_s = announcers(cluster, since=since)[ip_address(SECOND_IP)]["n2"]
+        assert LONG_S <= moved_s <= LONG_S + LATE_S
+
+
+@pytest.mark.parametrize("udp", [{}, spec(WEB, ports=UDP)], ids=["TCP", "UDP"])
+@in_virtual_time
+async def test_an_explicit_time_holds_for_each_protocol(udp):
+    async with three(udp, flags("gossip", failover_times=FailoverTimes.fixed(2))) as cluster:
+        await assert_failover_takes(cluster, 2)
+
+
+@pytest.mark.parametrize(("settings", "seconds"), [({}, LONG_S), (KEEPING, 0.3)])
+@in_virtual_time
+async def test_dead_endpoints_wait_for_the_long_time_unless_the_flag_is_set(settings, seconds):
+    async with three(joined(settings, flags("speaker", drops_dead_endpoints=True))) as cluster:
+        cluster.unplug("n1")
+        assert "state * nodesAnswer=False" not in await cluster.after(seconds - 0.1)
+        assert "state * nodesAnswer=False n1" in await cluster.after(1)
 
 
 @pytest.mark.parametrize("end", [Cluster.stop, Cluster.kill])
@@ -149,7 +180,7 @@ async def test_the_time_follows_a_source_filter_that_comes_and_goes():
 )
 @in_virtual_time
 async def test_a_node_whose_speaker_has_ended_gets_the_short_time(end, settings, seconds):
-    async with three(settings) as cluster:
+    async with three(NOT_KEEPING, settings) as cluster:
         await end(cluster, "n1")
         await asyncio.sleep(AT_ONCE_S)
         await assert_failover_takes(cluster, seconds)
@@ -157,17 +188,21 @@ async def test_a_node_whose_speaker_has_ended_gets_the_short_time(end, settings,
 
 @in_virtual_time
 async def test_the_time_is_long_again_when_the_speaker_is_back():
-    async with three() as cluster:
+    async with three(NOT_KEEPING) as cluster:
         await cluster.stop("n1")
         cluster.start("n1")
         await asyncio.sleep(REPORT_S)
         await assert_failover_takes(cluster, LONG_S)
 
 
-@pytest.mark.parametrize("named", [{}, spec(LAYER2, interfaces=["eth1"])], ids=["any", "named"])
+@pytest.mark.parametrize(
+    "settings",
+    [NOT_KEEPING, NOT_KEEPING | spec(LAYER2, interfaces=["eth1"]), spec(WEB, ports=UDP)],
+    ids=["any", "named", "UDP"],
+)
 @in_virtual_time
-async def test_a_lost_link_waits_like_a_silence(named):
-    async with three(SECOND_NETWORK, named) as cluster:
+async def test_a_lost_link_waits_like_a_silence(settings):
+    async with three(SECOND_NETWORK, settings) as cluster:
         for _ in range(2):
             cluster.change(link("n1", "eth1", has_carrier=False))
             later(4, cluster.change, link("n1", "eth1", has_carrier=True))
@@ -185,7 +220,7 @@ async def test_a_lost_link_waits_like_a_silence(named):
 )
 @in_virtual_time
 async def test_an_interface_that_is_taken_away_gives_way_at_once(change):
-    async with three(SECOND_NETWORK) as cluster:
+    async with three(SECOND_NETWORK, NOT_KEEPING) as cluster:
         cluster.change(link("n1", "eth1", has_carrier=False))
         later(1, cluster.change, change)
         assert 1 <= await moves_after_s(cluster, 2) <= 1 + AT_ONCE_S
@@ -193,7 +228,7 @@ async def test_an_interface_that_is_taken_away_gives_way_at_once(change):
 
 @in_virtual_time
 async def test_a_link_that_returns_to_a_blocked_port_does_not_end_the_wait():
-    async with three(SECOND_NETWORK) as cluster:
+    async with three(SECOND_NETWORK, NOT_KEEPING) as cluster:
         cluster.change(link("n1", "eth1", has_carrier=False))
         later(1, cluster.change, link("n1", "eth1", has_carrier=True))
         cluster["n1"].blocked_ports.add("eth1")
@@ -206,12 +241,12 @@ async def test_a_link_that_returns_to_a_blocked_port_does_not_end_the_wait():
 @pytest.mark.parametrize(("silent_s", "is_kept"), [(2, True), (7, False)])
 @in_virtual_time
 async def test_a_needless_move_says_whether_connections_were_kept(silent_s, is_kept):
-    async with three(KEEPING) as cluster:
+    async with three() as cluster:
         cluster["n1"].is_cut = True
         await asyncio.sleep(silent_s)
         cluster["n1"].is_cut = False
         sight = await cluster.after(REPORT_S)
-        assert "event Node n1 Warning needlessFailover" in sight
+        assert f"event Node n1 {'Normal' if is_kept else 'Warning'} needlessFailover" in sight
         assert ("fact n2 gossip.needlessMoves.hasKeptConnections=True" in sight) == is_kept
 
 
@@ -219,16 +254,16 @@ async def test_a_needless_move_says_whether_connections_were_kept(silent_s, is_k
     ("settings", "lines"),
     [
         (
-            {},
-            ["4.5 s, from the default, since --keep-connections is off", "turn on --keep-conn"],
+            NOT_KEEPING,
+            ["4.5 s, from the default without kept", "since --keep-connections is turned off"],
         ),
         (
-            joined(KEEPING, flags("n2", keeps_connections=False)),
-            ["4.5 s, from the default, since n2 does not keep connections", "for 0.3 s"],
+            flags("n2", keeps_connections=False),
+            ["4.5 s, from the default without kept", "since n2 does not keep connections"],
         ),
-        (KEEPING, ["0.3 s, from metal with kept connections"]),
+        ({}, ["0.3 s, from metal; 4.5 s with UDP or SCTP", "are kept when an address moves"]),
     ],
-    ids=["defaults", "mixed", "kept"],
+    ids=["turned off", "mixed", "defaults"],
 )
 @in_virtual_time
 async def test_the_commands_show_the_time_and_how_to_shorten_it(settings, lines):
@@ -236,16 +271,16 @@ async def test_the_commands_show_the_time_and_how_to_shorten_it(settings, lines)
         for answer in (await status(cluster), await explain_node(cluster, "n1")):
             text = " ".join(text_of(answer).split())
             assert [line for line in lines if line not in text] == []
-            assert ("for 0.3 s" in text) == ("4.5 s" in text)
+            assert ("for 0.3 s" in text) == bool(settings)
 
 
 @pytest.mark.parametrize(
     ("protocols", "settings", "stays"),
     [
-        (["TCP", "UDP"], KEEPING, True),
-        (["UDP"], KEEPING, True),
+        (["TCP", "UDP"], {}, True),
         (["UDP"], {}, True),
-        (["TCP"], KEEPING, False),
+        (["UDP"], NOT_KEEPING, True),
+        (["TCP"], {}, False),
     ],
 )
 @in_virtual_time

@@ -18,7 +18,6 @@ from tests.programs.objects import (
     FAILBACK,
     INVALID,
     IP,
-    KEEPING,
     LAYER2,
     LOCAL,
     MAINTENANCE,
@@ -114,7 +113,10 @@ CHANGES = {
     "an excluded Node": moved(labelled("Node n1", EXCLUDE_LABEL)),
     "a Node's network": moved(condition("n1", "NetworkUnavailable", "True")),
     "a Node's readiness": moved(condition("n1", "Ready", "False"), given=NO_GOSSIP),
-    "a cordon": moved(CORDON, given=flags("speaker", cordon_is_maintenance=True)),
+    "a cordon": moved(CORDON),
+    "a cordon that is a maintenance": moved(
+        CORDON, given=flags("speaker", cordon_is_maintenance=True, keeps_connections=False)
+    ),
     "maintenance": moved(MAINTENANCE),
     "maintenance of the last Node": Alone(MAINTENANCE, "event Node n1 Warning addressesKept"),
     "a Service in maintenance": Alone({WEB: None}, "no event * addressesKept", MAINTENANCE),
@@ -181,16 +183,10 @@ CHANGES = {
         link("n1", "bpfin.cali", is_noarp=True), "no rule", joined(PING, REPLY_VIA)
     ),
     "a Service whose connections are kept": Change(
-        SPEAKERS, {WEB: None}, f"no rule n2 pass {IP} to 10.0.9.1", KEEPING
-    ),
-    "the address to which they are passed": Change(
-        SPEAKERS,
-        link("n1", "eth0", "10.0.8.1/16", "10.0.9.1/16"),
-        "rule n2 pass * to 10.0.8.1",
-        KEEPING | NO_PROBES,
+        SPEAKERS, {WEB: None}, f"no rule n2 pass {IP} to 10.0.9.1"
     ),
     "a proxy that keeps none": Change(
-        SPEAKERS, link("n2", "kube-ipvs0", is_noarp=True), "no rule n2 pass", KEEPING
+        SPEAKERS, link("n2", "kube-ipvs0", is_noarp=True), "no rule n2 pass"
     ),
 }
 

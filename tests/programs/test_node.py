@@ -128,7 +128,8 @@ async def test_an_address_leaves_a_node_that_stops_serving(part):
 @in_virtual_time
 async def test_a_check_that_only_reports_moves_nothing_and_gives_a_cordoned_node_a_minute():
     reporting = flags("gossip", forwarding_check=CheckMode.REPORT)
-    async with running(SPEAKERS, reporting, CORDON) as cluster:
+    staying = flags("speaker", cordon_is_maintenance=False)
+    async with running(SPEAKERS, reporting, staying, CORDON) as cluster:
         cluster["n1"].forwards = False
         assert "event Node n1 Warning" not in await cluster.after(60)
         sight = await cluster.after(FAULT_S)

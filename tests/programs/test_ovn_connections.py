@@ -21,6 +21,9 @@ class UplinkRules(Rules):
         self._host = HOST.get()
         self._host.full = set()
 
+    def forget(self):
+        self._host.rules.pop("uplinks", None)
+
     def overloaded(self):
         return self._host.full
 

@@ -12,6 +12,7 @@ from tests.programs.objects import (
     IP,
     MAINTENANCE,
     NODES,
+    NOT_KEEPING,
     flags,
     labelled,
 )
@@ -95,10 +96,11 @@ class Site:
 
 
 @asynccontextmanager
-async def started(*objects, flagged=(), profile=FailoverProfile.FAST):
+async def started(*objects, flagged=(), profile=FailoverProfile.FAST, is_kept=True):
     """The speakers in `flagged` have --cordon-is-maintenance."""
     flagging = (flags(name, cordon_is_maintenance=True) for name in flagged)
-    async with bare(NODES, flags("gossip", failover_profile=profile), *flagging) as cluster:
+    settings = (flags("gossip", failover_profile=profile), {} if is_kept else NOT_KEEPING)
+    async with bare(NODES, *settings, *flagging) as cluster:
         cluster.add_router("10.99.0.1", asn=64513)
         cluster.apply(pool("a", "10.0.0.0/24"), advertisement(), *objects)
         cluster.change(*(labelled(f"Node {name}", "name", name) for name in NODES))
@@ -113,8 +115,8 @@ async def started(*objects, flagged=(), profile=FailoverProfile.FAST):
 
 @pytest.mark.parametrize("flagged", [(), ("n1",), ("n2", "n3")])
 @in_virtual_time
-async def test_a_cordon_moves_nothing_unless_all_speakers_have_the_flag(flagged):
-    async with started(bgp_ad(), peer_object(), flagged=flagged) as site:
+async def test_without_kept_connections_a_cordon_needs_the_flag_on_all_speakers(flagged):
+    async with started(bgp_ad(), peer_object(), flagged=flagged, is_kept=False) as site:
         await site.add("Cluster", "n3")
         assert await site.cordon_only("n1") == "n1"
         assert site.routing() == set(NODES)
@@ -153,7 +155,7 @@ async def test_cordoned_nodes_serve_as_a_last_resort_but_before_an_annotated_one
 @pytest.mark.parametrize("homes", [("n1",), ("n1", "n2")])
 @in_virtual_time
 async def test_a_local_address_leaves_a_cordoned_node_with_its_pod_and_quietly(homes, profile):
-    async with started(flagged=NODES, profile=profile) as site:
+    async with started(flagged=NODES, profile=profile, is_kept=False) as site:
         await site.add("Local", *homes)
         assert await site.cordon_only("n1") == "n1"
         assert await site.pods("n2", terminating=["n1"]) == "n1"
@@ -191,7 +193,7 @@ async def test_the_commands_know_that_a_cordon_is_maintenance():
 
 @in_virtual_time
 async def test_the_advice_of_explain_returns_a_local_address_also_after_a_rollout():
-    async with started(with_failback("never")) as site:
+    async with started(with_failback("never"), is_kept=False) as site:
         await site.add("Local", "n2", "n3")
         assert "stays" not in await site.explain()
         await site.pods("n1", "n2", terminating=["n3"])
@@ -215,7 +217,7 @@ async def test_the_advice_of_explain_returns_a_local_address_also_after_a_rollou
 )
 @in_virtual_time
 async def test_a_local_address_fails_back_but_not_from_a_draining_pod(layer2, profile):
-    async with started(layer2, profile=profile) as site:
+    async with started(layer2, profile=profile, is_kept=False) as site:
         await site.add("Local", "n2")
         assert await site.pods("n1", "n2") == "n1"
         assert await site.pods("n2", terminating=["n1"]) == "n1"
@@ -223,7 +225,7 @@ async def test_a_local_address_fails_back_but_not_from_a_draining_pod(layer2, pr
 
 @in_virtual_time
 async def test_explain_follows_a_route_while_its_pod_drains():
-    async with started(bgp_ad(), peer_object()) as site:
+    async with started(bgp_ad(), peer_object(), is_kept=False) as site:
         await site.add("Local", "n1", "n2")
         await site.pods("n2", terminating=["n1"])
         assert "on n1, until the terminating Pods there refuse" in await site.explain()

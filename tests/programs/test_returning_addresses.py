@@ -7,6 +7,7 @@ from tests.programs.objects import (
     LAYER2,
     LOCAL,
     NODES,
+    NOT_KEEPING,
     SELECTED,
     annotated,
     condition,
@@ -53,7 +54,7 @@ async def test_a_new_replica_takes_a_local_address_unless_told_not_to(annotation
 
 @in_virtual_time
 async def test_a_rollout_only_postpones_the_return():
-    async with running(NODES, *THREE, pods("n2", "n3")) as cluster:
+    async with running(NODES, *THREE, NOT_KEEPING, pods("n2", "n3")) as cluster:
         assert await owners_after(cluster, pods(*NODES, terminating=["n3"])) == ["n2"]
         assert await owners_after(cluster, pods("n1", "n2")) == ["n1"]
 

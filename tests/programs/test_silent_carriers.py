@@ -1,4 +1,4 @@
-"""With --keep-connections, a node tells the death of other nodes from its own isolation."""
+"""A node that keeps connections tells the death of other nodes from its own isolation."""
 
 import asyncio
 from ipaddress import ip_address
@@ -10,7 +10,6 @@ from tests.programs.objects import (
     BGP,
     CORDON,
     IP,
-    KEEPING,
     LAYER2,
     NODES,
     PEER,
@@ -47,7 +46,7 @@ async def ask_as_client(cluster, segment, client):
 async def test_the_last_node_stops_passing_packets_to_dead_nodes(witness):
     """None of these hosts answers ping."""
     routed = (BGP | spec(LAYER2), spec(PEER, peerAddress=str(HOST))) if witness == "router" else ()
-    async with running(NODES, THREE, KEEPING, *routed, for_s=0) as cluster:
+    async with running(NODES, THREE, *routed, for_s=0) as cluster:
         network = cluster.network
         network.routers[HOST] = cluster.router
         if witness != "gateway":
@@ -67,7 +66,7 @@ async def test_the_last_node_stops_passing_packets_to_dead_nodes(witness):
 @pytest.mark.parametrize("nodes", [NODES, NODES[:2]])
 @in_virtual_time
 async def test_a_node_that_is_cut_off_still_passes_packets_on_when_it_returns(nodes):
-    async with running(nodes, THREE if "n3" in nodes else {}, KEEPING, for_s=15) as cluster:
+    async with running(nodes, THREE if "n3" in nodes else {}, for_s=15) as cluster:
         cluster.unplug("n2")
         await asyncio.sleep(60)
         cluster.plug("n2")
@@ -77,7 +76,7 @@ async def test_a_node_that_is_cut_off_still_passes_packets_on_when_it_returns(no
 @in_virtual_time
 async def test_nodes_that_answer_on_another_network_are_not_taken_for_dead():
     second = [link(name, "eth1", f"10.1.0.{name[1:]}/24") for name in NODES]
-    async with running(NODES, THREE, KEEPING, *second, for_s=15) as cluster:
+    async with running(NODES, THREE, *second, for_s=15) as cluster:
         await ask_as_client(cluster, "eth1", ip_address("10.1.0.200"))
         cluster.change(*(link(name, "eth0", has_carrier=False) for name in NODES))
         await asyncio.sleep(40)
@@ -93,7 +92,7 @@ def next_hop(cluster, name):
 @in_virtual_time
 async def test_packets_for_a_routed_address_skip_a_silent_node_until_it_answers(failover_s):
     timing = flags("gossip", failover_time_s=failover_s)
-    async with running(NODES, THREE, KEEPING, BGP, timing, for_s=8) as cluster:
+    async with running(NODES, THREE, BGP, timing, for_s=8) as cluster:
         assert next_hop(cluster, "n3") == "n1"
         cluster.unplug("n1")
         await asyncio.sleep(1.3)
@@ -108,7 +107,7 @@ async def test_packets_for_a_routed_address_skip_a_silent_node_until_it_answers(
 @pytest.mark.parametrize("end", [Cluster.stop, Cluster.kill])
 @in_virtual_time
 async def test_a_node_whose_speaker_has_ended_gets_packets_only_while_it_answers(end):
-    async with running(NODES, THREE, KEEPING, for_s=8) as cluster:
+    async with running(NODES, THREE, for_s=8) as cluster:
         await end(cluster, "n1")
         await asyncio.sleep(10)
         assert next_hop(cluster, "n3") == "n1"
@@ -117,21 +116,28 @@ async def test_a_node_whose_speaker_has_ended_gets_packets_only_while_it_answers
         assert next_hop(cluster, "n3") != "n1"
 
 
-@pytest.mark.parametrize("is_cordoned", [False, True])
+@pytest.mark.parametrize("routes", [{}, BGP], ids=["layer 2", "BGP"])
 @in_virtual_time
-async def test_a_cordoned_node_that_the_gossip_misses_is_not_awaited(is_cordoned):
-    async with running(NODES, THREE, KEEPING, CORDON if is_cordoned else {}, for_s=8) as cluster:
+async def test_a_cordoned_carrier_is_awaited_in_a_pause(routes):
+    async with running(NODES, THREE, routes, for_s=8) as cluster:
+        cluster["n1"].connections[IP] = 1
+        cluster.change(CORDON)
+        await asyncio.sleep(8)
         cluster.unplug("n1")
-        await asyncio.sleep(4.5)
-        assert (next_hop(cluster, "n3") == "n1") != is_cordoned
+        for _ in range(9):
+            await asyncio.sleep(0.5)
+            assert next_hop(cluster, "n2") == next_hop(cluster, "n3") == "n1"
+        cluster.plug("n1")
+        await asyncio.sleep(REPORT_S)
+        assert next_hop(cluster, "n2") == next_hop(cluster, "n3") == "n1"
 
 
 @in_virtual_time
-async def test_a_speaker_without_the_flag_removes_the_rules_of_the_one_before():
-    async with running(NODES[:2], KEEPING) as cluster:
-        await cluster.stop("n2")
+async def test_a_speaker_that_keeps_no_connections_removes_the_rules_of_the_one_before():
+    async with running(NODES[:2]) as cluster:
+        await cluster.kill("n2")
         assert passes_on(cluster, "n2")
         cluster.change(flags("n2", keeps_connections=False))
-        cluster.start("n2")
+        cluster.deploy("n2")
         await asyncio.sleep(REPORT_S)
         assert "connections" not in cluster["n2"].rules

@@ -89,6 +89,11 @@ def test_each_annotation_stands_for_its_flag():
     assert options.pod_settings.ignored == ()
 
 
+def test_annotations_turn_off_what_is_on_by_default():
+    options = options_of(cordon_is_maintenance="false", keep_connections="false")
+    assert options.cordon_is_maintenance is options.keeps_connections is False
+
+
 def test_flags_and_variables_win(monkeypatch):
     monkeypatch.setenv("FERROLB_FAILOVER_TIME", "1s")
     options = options_of(

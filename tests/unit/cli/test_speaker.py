@@ -1,4 +1,5 @@
 from ipaddress import ip_address
+from math import inf
 from pathlib import Path
 
 import click
@@ -10,7 +11,6 @@ from ferrolb.cli.root import root
 from ferrolb.cli.speaker import command, speaker_options
 from ferrolb.sandbox.lab.machine import WITHOUT_FIRMWARE
 from ferrolb.speaker import GossipOptions
-from ferrolb.speaker.options import DEFAULT_KEEP_CONNECTIONS_S
 
 ENVIRONMENT = {
     "METALLB_NODE_NAME": "n1",
@@ -41,7 +41,7 @@ def test_manifest_of_metallb_needs_nothing_else(parse):
     assert options.port == 9120
     assert (options.health_probe_host, options.health_probe_port) == ("127.0.0.1", 17472)
     assert options.refresh_s == 240
-    assert options.keep_connections_s == DEFAULT_KEEP_CONNECTIONS_S == 3600
+    assert options.keep_connections_s == inf
     assert options.gossip == GossipOptions(
         bind_address=ip_address("10.0.0.1"),
         bind_port=7946,
@@ -62,6 +62,22 @@ def test_who_speaks_bgp_is_one_of_three_programs(parse):
     with pytest.raises(click.ClickException) as refused:
         parse(**ENVIRONMENT, METALLB_BGP_TYPE="frrk8s")
     assert refused.value.message == "METALLB_BGP_TYPE: 'frrk8s' is none of native, frr, frr-k8s"
+
+
+@pytest.mark.parametrize(
+    ("flag", "field"),
+    [("keep-connections", "keeps_connections"), ("cordon-is-maintenance", "cordon_is_maintenance")],
+)
+def test_a_switch_that_is_turned_off_differs_from_its_default(parse, flag, field):
+    def value(*arguments, **variables):
+        return getattr(parse(*arguments, **ENVIRONMENT, **variables), field)
+
+    assert value() is None
+    assert value(f"--{flag}") is value(f"--{flag}=true") is True
+    assert value(f"--{flag}=false") is value(f"-{flag}=0") is False
+    variable = f"FERROLB_{flag.upper().replace('-', '_')}"
+    assert value(**{variable: "false"}) is False
+    assert value(f"--{flag}=false", **{variable: "true"}) is False
 
 
 def test_flag_beats_environment(parse):

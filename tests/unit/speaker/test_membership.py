@@ -11,11 +11,16 @@ from ferrolb.model import NodeName
 from ferrolb.platform.kube import Access, ApiClient
 from ferrolb.platform.kube.decoding.speaker_objects import decode_pod
 from ferrolb.speaker import FailoverProfile, GossipOptions, SpeakerOptions
+from ferrolb.speaker.members import settings
 from ferrolb.speaker.members.membership import Members
-from ferrolb.speaker.members.settings import read_keyring, read_settings, uses_fast_failover
+from ferrolb.speaker.members.settings import read_settings, uses_fast_failover
 
 SECRET = b"0123456789abcdef0123456789abcdef and more"
 PEER = GossipOptions(bind_address=ip_address("10.0.0.1"), labels="app=metallb")
+
+
+def read_keyring(gossip):
+    return settings.keyring_of(gossip, settings.secret_of(gossip))
 
 
 @pytest.fixture

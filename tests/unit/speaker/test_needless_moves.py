@@ -37,10 +37,12 @@ def test_a_needless_move_is_shown_for_an_hour(monkeypatch, silent_s, has_reboote
                 watches=SimpleNamespace(nodes={}),
             ),
             SimpleNamespace(address_of={"n1": GOSSIP}.get),
-            SimpleNamespace(liveness=SimpleNamespace(failover_s_of={"n1": 0.3}.get)),
+            SimpleNamespace(
+                liveness=SimpleNamespace(failover_s_of=lambda node, **_: {"n1": 0.3}[node])
+            ),
         )
         async with in_background(moves.run()):
-            moves.on_taken("n1", ip_address("10.0.0.1"), silent_since=began)
+            moves.on_taken("n1", ip_address("10.0.0.1"), has_flows=False, silent_since=began)
             await asyncio.sleep(HOUR_S)
             shown = [(one.node, one.silent_s, one.failover_s) for one in moves.facts()]
             assert shown == [("n1", silent_s, 0.3)] * is_needless

@@ -21,25 +21,25 @@ NODE = {
 @pytest.mark.parametrize(
     ("more", "expected"),
     [
-        ({"ens3": {"mac": MAC, **PORT}}, {"ens3": "br-ex"}),
+        ({"ens3": {"mac": MAC, **PORT}}, ["ens3"]),
         (
             {
                 "bond0": {"kind": "bond", "mac": MAC},
                 "bond0.20": {"kind": "vlan", "mac": MAC, **PORT},
                 "bond0.30": {"kind": "vlan", "mac": MAC, "subnets": SUBNET},
             },
-            {"bond0.20": "br-ex", "bond0.30": "bond0.30"},
+            ["bond0.20"],
         ),
-        ({"ens3": {"mac": MAC, **PORT}, "ens4": PORT}, {"ens3": "br-ex", "ens4": "br-ex"}),
-        ({"ens3": PORT, "ens4": {"subnets": SUBNET}}, {}),
-        ({"ens3": {"mac": MAC}}, {}),
+        ({"ens3": PORT, "ens4": {"mac": MAC, **PORT}}, ["ens4", "ens3"]),
+        ({"ens3": PORT, "ens4": {"subnets": SUBNET}}, []),
+        ({"ens3": {"mac": MAC}}, []),
     ],
     ids=["NIC", "VLANs of a bond", "bond of Open vSwitch", "another MAC", "no port"],
 )
-def test_each_device_is_found_with_the_interface_that_it_leads_to(more, expected):
+def test_the_bridges_ports_are_found_and_first_that_with_its_mac_address(more, expected):
     interfaces = [
         KernelInterface(index=index, name=name, **{"mac": OTHER} | fields)
         for index, (name, fields) in enumerate((NODE | more).items(), 1)
     ]
     found = find_uplinks(interfaces, bridge="br-ex")
-    assert {one.name: interfaces[one.interface - 1].name for one in found} == expected
+    assert [(one.name, one.mac) for one in found] == [(name, MAC) for name in expected]

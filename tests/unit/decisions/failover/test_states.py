@@ -114,10 +114,10 @@ def test_a_death_needs_a_second_speakers_word_if_there_is_one(size, watchers, is
         node.process.machine.nodes.watch_also(frozenset(world.nodes))
     world.run(1)
     nodes = alive[0].process.machine.nodes
-    assert tuple(nodes.silence_report()) == (set(), set())
+    assert tuple(nodes.silence_report(has_flows=True)) == (set(), set())
     world.strike(victim, "down")
     world.run(1)
-    assert tuple(nodes.silence_report()) == (
+    assert tuple(nodes.silence_report(has_flows=True)) == (
         {victim.name},
         {victim.name} if is_confirmed else set(),
     )

@@ -18,7 +18,7 @@ class Watcher:
     """A speaker that watches n2."""
 
     def __init__(self, *targets, failover_s=0.3, started_at=0):
-        self.monitor = EchoMonitor(lambda node: {"n2": failover_s}[node], now=started_at)
+        self.monitor = EchoMonitor(lambda node, **_: {"n2": failover_s}[node], now=started_at)
         self.now, self.sent, self.changes = 100.0, [], []
         for target in targets:
             self.monitor.begin(target, now=self.now)
@@ -83,7 +83,7 @@ def test_a_silent_node_is_doubted_then_failing_then_dead_until_it_answers():
 )
 def test_probes_begin_early_only_beside_another_silent_node(failover_s, is_other_silent, failing_s):
     other = EchoTarget("n3")
-    monitor = EchoMonitor(lambda _: failover_s, now=0)
+    monitor = EchoMonitor(lambda _, **__: failover_s, now=0)
     monitor.begin(NODE, now=0)
     monitor.begin(other, now=0)
     while monitor.health(NODE) < Reachability.FAILING:

@@ -11,7 +11,7 @@ from ferrolb.model import NodeName
 from ferrolb.protocols.gossip import LAN, ForeignKeys, JoinFailed, Keyring, Membership, derive_key
 from ferrolb.protocols.gossip.messages import Ping, encode_message
 from ferrolb.protocols.gossip.peer_keys import PeerKeys
-from ferrolb.speaker.members.settings import read_keyring
+from ferrolb.speaker.members import settings
 from ferrolb.speaker.options import GossipOptions
 
 OURS, EARLIER, OLD, NEW = "this release", "FerroLB 0.9.0", "MetalLB 0.16.1", "MetalLB 0.16.2"
@@ -35,7 +35,8 @@ class Releases(GossipNetwork):
             return keyring_of(derive_key(self.secret))
         (self.folder / "secretkey").write_bytes(self.secret)
         ip = address_of(1).ip
-        return read_keyring(GossipOptions(bind_address=ip, labels="a", secret_folder=self.folder))
+        gossip = GossipOptions(bind_address=ip, labels="a", secret_folder=self.folder)
+        return settings.keyring_of(gossip, settings.secret_of(gossip))
 
     def make_member(self, number):
         release = self.releases[number]

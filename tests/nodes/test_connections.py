@@ -10,6 +10,7 @@ from contextlib import ExitStack
 import pytest
 from tests.nodes.chart import CHART, PROGRAMS, VALUES, helm
 from tests.nodes.conftest import PATIENCE, ROOT, restarts, running_nodes, wait_installed
+from tests.nodes.moves import NODES, SYSTEM, begin_maintenance, state, wait_reached_at
 from tests.nodes.traffic import CONNECTIONS, WEB, add_web_pods, serve_web, unbroken
 from tests.support.cluster import advertisement, wait_until
 from tests.support.installers import run
@@ -18,9 +19,6 @@ from ferrolb.decisions.config import read_facts
 from ferrolb.sandbox.lab import ProxyMode
 
 pytestmark = pytest.mark.alone
-
-SYSTEM = "-n=metallb-system"
-NODES = ("n1", "n2", "n3")
 
 
 @pytest.fixture(scope="module")
@@ -67,17 +65,6 @@ def versions(cluster):
     return {cluster.kubectl("exec", SYSTEM, pod, *command) for pod in speakers(cluster)}
 
 
-def wait_reached_at(cluster, nodes):
-    """Wait until the client itself sends the address's packets to one of these nodes."""
-    macs = [one.mac for one in cluster.lab.status().nodes if one.name in nodes]
-
-    def has_moved():
-        known = cluster.lab.exec("client", ["ip", "neighbour", "show", WEB]).stdout
-        return any(mac in known for mac in macs)
-
-    wait_until(f"the client sends to {nodes}", has_moved)
-
-
 def move_to(cluster, node):
     preference = {"matchLabels": {"kubernetes.io/hostname": node}}
     preferred = [{"weight": 100, "preference": preference}]
@@ -86,20 +73,10 @@ def move_to(cluster, node):
     wait_reached_at(cluster, {node})
 
 
-def state(cluster, node):
-    return cluster.get("configurationstate", f"speaker-{node}", SYSTEM)
-
-
 def drained(cluster, node):
     conditions = {one["type"]: one for one in state(cluster, node)["status"]["conditions"]}
     found = conditions.get("ferrolb.io/drained", {})
     return found.get("status"), found.get("reason")
-
-
-def begin_maintenance(cluster, node, undo):
-    cluster.kubectl("annotate", "node", node, "ferrolb.io/maintenance=true")
-    undo.callback(cluster.kubectl, "annotate", "node", node, "ferrolb.io/maintenance-")
-    wait_reached_at(cluster, set(NODES) - {node})
 
 
 def wait_carrying(cluster, node):

@@ -10,7 +10,7 @@ import pytest
 from tests.nodes import deaths
 from tests.nodes.chart import CHART, VALUES, helm
 from tests.nodes.conftest import MANIFEST, restarts, running_nodes, wait_installed
-from tests.nodes.test_connections import NODES, begin_maintenance, state, wait_reached_at
+from tests.nodes.moves import NODES, begin_maintenance, state, wait_reached_at
 from tests.nodes.traffic import WEB, serve_web, unbroken
 from tests.support.cluster import wait_until
 

@@ -12,7 +12,7 @@ from contextlib import ExitStack
 from itertools import product
 from typing import Final
 
-from bench.labs import PHYSICAL, PRODUCTION, VIRTUAL
+from bench.labs import PHYSICAL, VIRTUAL
 from bench.pod_links import pod_links
 from bench.three_nodes import NODES, POD_S, SURVIVORS, ThreeNodes, three_nodes
 from bench.trial import Trial
@@ -34,29 +34,14 @@ _LINKS_S: Final = 15.0
 
 
 def measure_death(trial: Trial) -> None:
-    """Record failovers with the defaults, also under a quota, and with the production settings.
-
-    MetalLB's one lab stands for both.
-    """
+    """Record failovers with the defaults, and the largest also under a quota."""
     with three_nodes(trial) as cluster:
-        _repeat_deaths(trial, cluster, "defaults", *["production"] * trial.is_metallb)
-        cluster.revive()
-        _record(trial, f"defaults_{_REQUESTED_M}m_s", cluster.death(_REQUESTED_M).last_s)
-    if not trial.is_metallb:
-        with three_nodes(trial, *PRODUCTION) as cluster:
-            _repeat_deaths(trial, cluster, "production")
-
-
-def _repeat_deaths(trial: Trial, cluster: ThreeNodes, *names: str) -> None:
-    """The first node is dead afterwards."""
-    for turn, (count, _) in enumerate(product(DEATH, range(trial.sizes.repeats))):
-        if turn:
+        for count, _ in product(DEATH, range(trial.sizes.repeats)):
+            moving = min(count, trial.sizes.services)
+            cluster.grow(moving, staying=min(moving, _STAYING))
+            _record(trial, f"defaults_{count}_s", cluster.death(None).last_s)
             cluster.revive()
-        moving = min(count, trial.sizes.services)
-        cluster.grow(moving, staying=min(moving, _STAYING))
-        last_s = cluster.death(None).last_s
-        for name in names:
-            _record(trial, f"{name}_{count}_s", last_s)
+        _record(trial, f"defaults_{_REQUESTED_M}m_s", cluster.death(_REQUESTED_M).last_s)
 
 
 def measure_many(trial: Trial) -> None:

@@ -42,7 +42,7 @@ def measure(trial: Trial) -> None:
         cluster = LabCluster(folder=trial.folder, kubeconfig=lab.kubeconfig, lab=lab)
         install(lab, manifest)
         if not trial.is_metallb:
-            deaths.opt_in(cluster, leader=_OWNER, standby=_STANDBY)
+            deaths.opt_in(cluster, leader=_OWNER, standby=_STANDBY, is_fast=False)
         urls = _deploy(cluster, traefik)
         for role, node in (("worker", _WORKER), ("owner", _OWNER)):
             deaths.wait_served(cluster, [*urls.values()])

@@ -69,19 +69,14 @@ class Event(StrEnum):
 
 
 def measure(trial: Trial) -> None:
-    """Measure with the defaults, and FerroLB also with `--keep-connections`."""
-    for keeps in (False,) if trial.is_metallb else (False, True):
-        name = "kept" if keeps else "connections"
-        options = LabOptions(name=name, root=trial.folder, keeps_connections=keeps)
-        with lab_of(options, is_metallb=trial.is_metallb) as lab:
-            held = _Events(lab, trial).run(keeps=keeps)
-        control_ms = 1000 * held.pop(Event.NOTHING).longest_pause_s
-        pause_ms = 1000 * max(outcome.longest_pause_s for outcome in held.values())
-        broken = {f"{event}_broken": outcome.broken for event, outcome in held.items()}
-        if keeps:
-            trial.record(kept_broken=sum(broken.values()), kept_pause_ms=pause_ms)
-        else:
-            trial.record(**broken, pause_ms=pause_ms, control_ms=control_ms)
+    """Measure with the defaults."""
+    options = LabOptions(name="connections", root=trial.folder)
+    with lab_of(options, is_metallb=trial.is_metallb) as lab:
+        held = _Events(lab, trial).run()
+    control_ms = 1000 * held.pop(Event.NOTHING).longest_pause_s
+    pause_ms = 1000 * max(outcome.longest_pause_s for outcome in held.values())
+    broken = {f"{event}_broken": outcome.broken for event, outcome in held.items()}
+    trial.record(**broken, pause_ms=pause_ms, control_ms=control_ms)
 
 
 class _Events:
@@ -93,7 +88,7 @@ class _Events:
         self._nodes = {one.mac: one.name for one in lab.status().nodes}
         self._held: dict[Event, Held] = {}
 
-    def run(self, *, keeps: bool) -> dict[Event, Held]:
+    def run(self) -> dict[Event, Held]:
         """Go through all events, and return what each did."""
         pods = {}
         for node in self._nodes.values():
@@ -108,7 +103,7 @@ class _Events:
         self._use_ports(32_768, 60_999)
         owner = self._owner()
         self._on_layer2(owner)
-        if keeps:
+        if not self._trial.is_metallb:
             self._pass_on(owner, [f"{node}={ip}" for node, ip in pods.items()])
         self._with_bgp(owner)
         return self._held

@@ -20,9 +20,6 @@ PHYSICAL: Final = "--failover-time=0.3s"
 VIRTUAL: Final = "--failover-time=3s"
 """The times with kept connections, on physical and on virtual machines."""
 
-PRODUCTION: Final = ("--cordon-is-maintenance",)
-"""The speakers' flags of docs/production.md."""
-
 _ADD_PROBER: Final = f"ip neighbour add {SEGMENT[1][250]} lladdr 02:fe:00:00:00:fa dev {INTERFACE}"
 """MetalLB answers NDP through the kernel, which cannot resolve the lab's probing address."""
 

@@ -139,14 +139,10 @@ SECTIONS: Final = {
         "A physical node with IPv4 addresses dies",
         "many-addresses",
         [
-            *(
-                Row(f"{settings}_{count}_s", f"{settings}: until all {count:,} have moved", "s")
-                for settings in ("defaults", "production")
-                for count in DEATH
-            ),
+            *(Row(f"defaults_{each}_s", f"until all {each:,} have moved", "s") for each in DEATH),
             Row(
                 "defaults_100m_s",
-                f"defaults: until all {DEATH[-1]:,} have moved, at 100m",
+                f"until all {DEATH[-1]:,} have moved, at 100m",
                 "s",
                 reason="The quota limits how fast addresses move, and that work begins only "
                 "after the failover time.",
@@ -212,14 +208,8 @@ SECTIONS: Final = {
             Row("join_broken", "BGP: it joins"),
             Row("pause_ms", "longest pause of an unbroken one", "ms"),
             Row("control_ms", "control: the same while nothing happens", "ms", is_control=True),
-            Row("kept_broken", "`--keep-connections`: broken in all seven events"),
-            Row("kept_pause_ms", "`--keep-connections`: longest pause", "ms"),
-            Row("kept_loss_share", "`--keep-connections`: throughput lost after a move", "%"),
-            Row(
-                "kept_connect_ratio",
-                "`--keep-connections`: a handshake, times a plain host's",
-                is_minor=True,
-            ),
+            Row("kept_loss_share", "throughput that a kept connection loses after a move", "%"),
+            Row("kept_connect_ratio", "a handshake, times a plain host's", is_minor=True),
         ],
     ),
     "ovn": Section(
@@ -434,10 +424,8 @@ SECTIONS: Final = {
 
 HEADLINES: Final = {
     ("death", "defaults_200_s"): "200 layer-2 addresses leave a dead node",
-    ("death", "production_200_s"): "the same with the production settings",
     ("death", "defaults_1000_s"): "1,000 addresses leave it",
-    ("death", "production_1000_s"): "the same with the production settings",
-    ("death", "defaults_100m_s"): "1,000 leave it with the defaults and a CPU quota of 100m",
+    ("death", "defaults_100m_s"): "1,000 leave it with a CPU quota of 100m",
     ("connections", "rollout_broken"): "connections broken by restarting the speakers, of 50",
     ("connections", "maintenance_broken"): "connections broken by a node's maintenance, of 50",
     ("controller", "address_p50_ms"): "a new Service gets its address, p50",

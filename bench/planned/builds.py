@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from tests.support.metallb_published import with_manifest
 
+from bench.machine import commit
 from bench.programs import BenchError
 from bench.real_nodes import build_image, pack_metallb, run
 from bench.trial import Product
@@ -24,6 +25,7 @@ class Build(NamedTuple):
     version: str
     source: str
     """Changes with the product's code."""
+    commit: str = ""
 
 
 def make_build(product: Product, folder: Path, *, image: Path | None) -> Build:
@@ -37,7 +39,7 @@ def make_build(product: Product, folder: Path, *, image: Path | None) -> Build:
         digest = hashlib.sha256(image.read_bytes()).hexdigest()[:12]
         return Build(image, manifest, _tag(manifest), digest)
     archive, manifest = build_image(folder)
-    return Build(archive, manifest, *present_version())
+    return Build(archive, manifest, *present_version(), commit())
 
 
 def build_server(folder: Path) -> Path:

@@ -19,6 +19,8 @@ class Sample(msgspec.Struct, frozen=True, kw_only=True):
     version: str
     source: str
     """Changes with the product's code."""
+    commit: str = ""
+    """FerroLB's, if it was built from a checkout."""
     date: str
     took_s: int
     cores: int

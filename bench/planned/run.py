@@ -124,6 +124,7 @@ def _measure_event(scene: Scene, *, column: str, event: str, build: Build) -> Sa
         event=event,
         version=build.version,
         source=build.source,
+        commit=build.commit,
         date=f"{start:%Y-%m-%d}",
         took_s=round(took_s),
         cores=int(machine()["cores"]),

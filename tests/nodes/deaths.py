@@ -62,10 +62,10 @@ def exposed(name, ip, *, labels=None, **spec):
     return made
 
 
-def opt_in(cluster, *, leader, standby):
+def opt_in(cluster, *, leader, standby, is_fast=True):
     """Turn the feature on by annotations, as under the operator, with two controllers.
 
-    The speakers get the fast failover, so that a cut of a few seconds marks Pods.
+    With `is_fast` the speakers get a short failover time, so that a cut of a few seconds marks Pods.
     """
     cluster.apply(_ROLE.read_text())
     cluster.kubectl(
@@ -85,7 +85,8 @@ def opt_in(cluster, *, leader, standby):
     annotated = {"metadata": {"annotations": LABEL}}
     at_once = {"rollingUpdate": {"maxUnavailable": "100%"}}
     fast = {"metadata": {"annotations": LABEL | {"ferrolb.io/failover-time": "300ms"}}}
-    _roll_out(cluster, "daemonset/speaker", template=fast, updateStrategy=at_once)
+    template = fast if is_fast else annotated
+    _roll_out(cluster, "daemonset/speaker", template=template, updateStrategy=at_once)
     cluster.kubectl("cordon", standby)
     _roll_out(
         cluster,

@@ -13,7 +13,7 @@ PUBLISHED = Samples.published()
 EMPTY = "<!-- figures -->\n<!-- end of figures -->"
 
 
-REBOOTS = "reboots: traffic policy `Cluster`, default"
+REBOOTS = "reboots: traffic policy `Cluster`"
 
 
 def table(planned=PUBLISHED.planned):
@@ -35,7 +35,7 @@ def test_each_figure_has_its_unit_or_total_and_its_runs():
     _, *rows = table()
     cells = [cell for row in rows for cell in row[1:3]]
     figure = r"[\d.,]+( to [\d.,]+)? (s|MB|requests|connections|of 50) \((1 run|\d+ runs)\)"
-    assert len(cells) == 18
+    assert len(cells) == 14
     assert [cell for cell in cells if not re.fullmatch(figure, cell)] == []
 
 
@@ -52,7 +52,7 @@ def test_each_figure_has_its_unit_or_total_and_its_runs():
 def test_only_a_clear_difference_has_a_winner(ours, cell, better):
     rows = table([*reboots("defaults", *ours), *reboots("metallb", 58, 67, 68)])
     (row,) = (row for row in rows if REBOOTS in row[0])
-    assert row[1:] == [cell, "58 to 68 requests (3 runs)", better]
+    assert row[1:4] == [cell, "58 to 68 requests (3 runs)", better]
 
 
 def test_a_row_without_a_run_is_no_tie():
@@ -60,6 +60,6 @@ def test_a_row_without_a_run_is_no_tie():
     assert row[1:] == ["not measured", "5 requests (1 run)"]
 
 
-def test_the_head_names_the_measured_commit():
+def test_a_row_names_the_measured_commit():
     [commit] = {done.commit for step, done in PUBLISHED.run.done.items() if step.case == "large"}
-    assert table()[0][1] == f"FerroLB at commit {commit}"
+    assert table()[-1][-1] == commit

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.liveness import Witness
 from ferrolb.platform import clock
 from ferrolb.platform.net import Echoes, default_gateways, is_listening
+from ferrolb.protocols.arp_ndp import WINDOW_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
 
 AGAIN_S: Final = 0.25
 """The least time between two ARP or NDP requests to a host. They share the ARP rate limit."""
-
 
 WITNESSES: Final = 2
 """So many other nodes are asked whether this one is connected."""
@@ -48,10 +48,12 @@ class Connectivity:
         ports: Iterable[tuple[Witness, int]] = (),
         since: float,
         limit_s: float,
+        trust_s: float = AGAIN_S,
     ) -> bool:
         """Return after `limit_s` whether a witness answers, or one of its `ports` does.
 
-        `since` is when the silence began that is to be judged.
+        `since` is when the silence began that is to be judged. A host that has answered ARP or NDP
+        in that silence is asked again only after `trust_s`.
         """
         witnesses = self._witnesses
         began = clock.now()
@@ -60,7 +62,10 @@ class Connectivity:
                 if not witness.interface:
                     echoes.send(witness.host)
                     witnesses.on_request(witness, now=began)
-                elif began >= witnesses.asked_at(witness) + AGAIN_S:
+                    continue
+                last_at = witnesses.asked_at(witness)
+                has_answered = witnesses.has_reply([witness], since=max(since, last_at))
+                if began >= last_at + (trust_s if has_answered else AGAIN_S):
                     self._request(witness, began)
             asked_at = {witness: witnesses.asked_at(witness) for witness in asked}
             connecting = (self._connect(each, port, limit_s) for each, port in ports)
@@ -123,4 +128,5 @@ class NodeWitnesses:
             ports=[(Witness(each.ip), each.port) for each in gossip if is_thorough],
             since=since,
             limit_s=limit_s,
+            trust_s=WINDOW_S,  # a takeover needs the rest of the ARP rate limit just now
         )

@@ -50,6 +50,10 @@ class Ways:
         self._own_secret = os.urandom(16)
         self._unfit_since: dict[IPAddress, float] = {}
 
+    def adopt(self, mac: MacAddress | None) -> None:
+        """Set `left_mac`."""
+        self.left_mac = mac
+
     def _own_end(self, members: Members) -> TunnelEnd:
         """Return this node's end. Without the gossip's secret it is random, or the earlier one."""
         ip = members.address.ip

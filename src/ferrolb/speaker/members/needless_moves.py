@@ -41,6 +41,10 @@ class _Takeover:
     has_flows: bool = False
     addresses: set[str] = field(default_factory=set)
 
+    def add(self, ip: IPAddress, failover_s: float, *, has_flows: bool) -> None:
+        self.addresses.add(str(ip))
+        self.failover_s, self.has_flows = failover_s, has_flows
+
 
 class NeedlessMoves:
     """Asks a former owner at its gossip port. A node that has restarted refuses at first."""
@@ -70,9 +74,9 @@ class NeedlessMoves:
             self._silences[node] = _Takeover(silent_since)
             self._new.put_nowait(node)
         silence = self._silences[node]
-        silence.addresses.add(str(ip))
-        silence.has_flows |= has_flows
-        silence.failover_s = self._machine.liveness.failover_s_of(node, has_flows=silence.has_flows)
+        has_flows |= silence.has_flows
+        failover_s = self._machine.liveness.failover_s_of(node, has_flows=has_flows)
+        silence.add(ip, failover_s, has_flows=has_flows)
 
     async def run(self) -> None:
         """Run until cancelled."""

@@ -127,7 +127,7 @@ async def test_the_time_follows_a_firewall_that_comes_and_goes():
     async with running(NODES[:2], DEFAULTS) as cluster:
         for is_blocked in (True, False):
             cluster["n2"].drops_tunnel = is_blocked
-            await asyncio.sleep(15)
+            await asyncio.sleep(25)
             assert (ip_address(IP) in cluster["n2"].rules["connections"].first) != is_blocked
         await assert_failover_takes(cluster, 0.3)
 

@@ -9,7 +9,6 @@ from tests.programs.next_hops import next_hops_during, next_hops_now
 from tests.programs.objects import (
     BGP,
     IP,
-    KEEPING,
     LOCAL,
     MAINTENANCE,
     NODES,
@@ -65,7 +64,7 @@ async def test_a_node_in_maintenance_sends_no_route_while_another_reaches_its_re
 @pytest.mark.parametrize("mode", [{}, BGP], ids=["layer 2", "BGP"])
 @in_virtual_time
 async def test_packets_are_still_forwarded_to_a_node_that_another_reaches(mode):
-    async with three(pods(*NODES), KEEPING, mode) as cluster:
+    async with three(pods(*NODES), mode) as cluster:
         before = cluster["n3"].rules["connections"]
         block(cluster, "n3", "n1")
         for _ in range(8):

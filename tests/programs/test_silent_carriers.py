@@ -134,10 +134,10 @@ async def test_a_cordoned_carrier_is_awaited_in_a_pause(routes):
 
 @in_virtual_time
 async def test_a_speaker_that_keeps_no_connections_removes_the_rules_of_the_one_before():
-    async with running(NODES[:2]) as cluster:
-        await cluster.kill("n2")
+    async with running(NODES[:2], BGP) as cluster:
+        await cluster.stop("n2")
         assert passes_on(cluster, "n2")
         cluster.change(flags("n2", keeps_connections=False))
-        cluster.deploy("n2")
+        cluster.start("n2")
         await asyncio.sleep(REPORT_S)
         assert "connections" not in cluster["n2"].rules

@@ -142,7 +142,8 @@ async def test_each_move_is_logged_with_its_cause():
 
 @in_virtual_time
 async def test_a_speaker_restarts_and_leaves_and_a_node_dies():
-    async with transcribed("absences", SPEAKERS, NO_PROBES) as story:
+    staying = flags("speaker", cordon_is_maintenance=False)
+    async with transcribed("absences", SPEAKERS, NO_PROBES, staying) as story:
         cluster = story.cluster
         await story.skip()
         await cluster.stop("n1")
@@ -357,14 +358,10 @@ async def test_kept_connections(monkeypatch):
         await story.step("an address with connections moves", MAINTENANCE, for_s=SAMPLES_S)
         cluster["n1"].rules.clear()
         await story.step("the rules are flushed")
-        cluster["n1"].rp_filter = 1
-        await story.step(
-            "strict rp_filter, and clients on another NIC",
-            link("n1", "eth0", "10.0.9.1/24"),
-            link("n1", "eth1", "10.0.0.201/24"),
-        )
-        await story.step("no common subnet", link("n1", "eth0", "10.0.9.1/31"))
-        await story.skip(node("n1"), {"Links n1": {"eth1": None}})
+        cluster["n1"].drops_tunnel = True
+        await story.step("a firewall blocks the tunnel", for_s=30)
+        cluster["n1"].drops_tunnel = False
+        await story.step("it passes again", for_s=10)
         await story.step(
             "Cilium's proxy", link("n2", "cilium_host", is_noarp=True), for_s=SAMPLES_S
         )

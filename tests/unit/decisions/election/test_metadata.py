@@ -1,6 +1,8 @@
+from ipaddress import ip_address
+
 import pytest
 
-from ferrolb.decisions.connections import ForwardingInterface, Offer, offer_word, with_offer
+from ferrolb.decisions.connections import Offer, TunnelEnd, offer_word, with_offer
 from ferrolb.decisions.connections.offers import read_offer
 from ferrolb.decisions.election import (
     MARK,
@@ -96,8 +98,8 @@ def test_findings_and_kept_connections_do_not_read_each_others_words(is_on_proba
     findings = Findings(
         is_on_probation=is_on_probation, objections=frozenset("a"), approvals=frozenset("b")
     )
-    macs = (bytes([2, 0, 0, 0, 0, number]) for number in range(5))
-    offer = Offer(buckets=1, interfaces=tuple(ForwardingInterface(mac=mac, ips=()) for mac in macs))
+    end = TunnelEnd.derive("n1", ip_address("fd00::1"), secret=b"")
+    offer = Offer(end=end, buckets=3, routed=1)
     metadata = with_offer(with_report(MARK, Report(findings=findings)), offer_word(offer))
     assert read_offer(metadata) == offer
     assert read_report(metadata).findings == findings

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from ferrolb.decisions.config import NodeFacts, QuestionFacts
+from ferrolb.decisions.config import NodeFacts, QuestionFacts, UnreachedFacts
 from ferrolb.platform.net import ConnectFailed
 from ferrolb.protocols.bgp import Notification, SessionEnded, Unanswered
 from ferrolb.speaker.bgp.record import FailureCause, SessionRecord, describe_failure
@@ -32,6 +32,16 @@ def test_only_the_first_request_for_an_address_causes_a_write():
         return {"questions": (counts,) if now >= 100 else ()}
 
     assert writes(asked) == [0, 100]
+
+
+def test_an_absence_is_confirmed_twice_and_then_costs_no_writes():
+    absence = UnreachedFacts(node="n2", since=NOON + timedelta(seconds=100))
+    assert writes(lambda now: {"unreached": (absence,) * (now >= 100)}) == [0, 100, 104, 116]
+
+
+def test_an_absence_that_is_reported_late_needs_no_confirmation():
+    absence = UnreachedFacts(node="n2", since=NOON + timedelta(seconds=100))
+    assert writes(lambda now: {"unreached": (absence,) * (now >= 120)}) == [0, 120]
 
 
 def test_flapping_is_written_four_times_a_minute_and_its_end_is_not_lost():

@@ -5,6 +5,8 @@ This module does no I/O; `now` is monotonic time.
 
 from __future__ import annotations
 
+from bisect import bisect
+from datetime import timedelta
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
@@ -15,6 +17,13 @@ if TYPE_CHECKING:
 BURST: Final = 10
 INTERVAL_S: Final = 15.0
 """The minimum seconds between writes of the speaker's node report, after `BURST` quick ones."""
+
+CONFIRM_AFTER: Final = (timedelta(seconds=4), timedelta(seconds=16))
+"""When a speaker that has begun to miss another one writes its report again, even if unchanged.
+
+If the other misses it too, only a later report tells a blocked path from this speaker's death. The
+other begins within 4 s if it pings this node, and within 16 s by the gossip.
+"""
 
 
 class _RateLimit:
@@ -38,6 +47,7 @@ class Publication:
         self._lane_limit = _RateLimit()
         # Nor must anything else delay the news that a node or a link has failed, or is back.
         self._alarm_limit = _RateLimit()
+        self._confirmation_limit = _RateLimit()
 
     def offer(self, facts: NodeFacts, *, now: float) -> bool:
         """Make `facts` the report to publish about this node; return whether it was accepted.
@@ -51,6 +61,8 @@ class Publication:
         else:
             has_changed = (facts.lanes, facts.addresses) != (self.facts.lanes, self.facts.addresses)
             is_accepted = has_changed and self._lane_limit.take(now)
+        if not is_accepted and self.facts and _confirmations(facts) > _confirmations(self.facts):
+            is_accepted = self._confirmation_limit.take(now)
         if is_accepted:
             self.facts = facts
         return is_accepted
@@ -63,6 +75,12 @@ def _alarms(facts: NodeFacts) -> object:
         [each.name for each in facts.interfaces if not each.has_carrier],
         [each.peer for each in facts.sessions if each.failure],
     )
+
+
+def _confirmations(facts: NodeFacts) -> int:
+    """Return how many of the times in `CONFIRM_AFTER` have passed since a report's last absence."""
+    since = max((each.since for each in facts.unreached if each.since), default=facts.written)
+    return bisect(CONFIRM_AFTER, facts.written - since)
 
 
 def _essence(facts: NodeFacts) -> object:

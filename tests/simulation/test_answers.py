@@ -32,6 +32,8 @@ WEEKS = {
     "app c l2 Local 10.1.0.96 n1 n2 n3; day; at 0 patch all for 6; at 14 api n3 for 20",
     "a reporter that reboots": "week defaults n1 n2; app a l2 Local 10.0.0.112 n1 n2 pre-stop=3; "
     "day; at 0 api a for 3; at 2 patch n1 for 6",
+    "a reporter that dies": "week metal n1 n2; app a l2 Cluster 10.0.0.13 n1 n2 pre-stop=3; day; "
+    "at 0 cable n2 for 10; at 3 rough-patch n1 for 15",
 }
 
 

@@ -56,7 +56,7 @@ def cut_off_nodes(decisions: Decisions) -> dict[NodeName, str]:
     linked = decisions.facts.keys() - decisions.gaps.silent - found.keys()
     missed = Counter(
         NodeName(other.node)
-        for node in linked
+        for node in linked - decisions.gaps.outdated
         for other in decisions.facts[node].unreached
         if other.is_node_silent and other.node in linked
     )
@@ -88,13 +88,19 @@ def cut_off(decisions: Decisions, nodes: Collection[str]) -> list[Finding]:
     ]
 
 
-def blocked_gossip(decisions: Decisions, nodes: Collection[str]) -> Finding | None:
+def blocked_gossip(
+    decisions: Decisions, nodes: Collection[str], *, only_confirmed: bool = False
+) -> Finding | None:
     """Return a finding if one of these nodes and another speaker cannot exchange gossip.
 
-    Nodes that are cut off do not count.
+    Nodes that are cut off do not count. With `only_confirmed`, both speakers must be known to run,
+    since only then may both announce an address.
     """
     apart = set[str](cut_off_nodes(decisions))
-    blocked = [pair for pair in decisions.gaps.blocked if apart.isdisjoint(pair)]
+    left_out = decisions.gaps.unconfirmed if only_confirmed else frozenset()
+    blocked = [
+        pair for pair in decisions.gaps.blocked if apart.isdisjoint(pair) and pair not in left_out
+    ]
     pairs = [pair for pair in blocked if pair[0] in nodes or pair[1] in nodes]
     filtered = {frozenset((path.source, path.target)) for path in decisions.gaps.filtered}
     if not pairs or not filtered.isdisjoint(map(frozenset, pairs)):

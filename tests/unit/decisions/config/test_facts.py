@@ -126,3 +126,63 @@ def test_only_a_recent_later_report_disproves_a_lack_of_the_api_server(written_s
         "b": facts(node="b", written=NOON + timedelta(seconds=written_s)),
     }
     assert gossip_gaps(reports, NOON + timedelta(seconds=now_s)).without_api == lacking
+
+
+def at(seconds):
+    return NOON + timedelta(seconds=seconds)
+
+
+def written(seconds, *, is_gone=True, **missed_since):
+    absences = (
+        UnreachedFacts(node=node, was_member=is_gone, is_node_silent=is_gone, since=at(since))
+        for node, since in missed_since.items()
+    )
+    return facts(written=at(seconds), unreached=tuple(absences))
+
+
+BOTH_WAYS = (("a", "b"), ("b", "a"))
+
+
+@pytest.mark.parametrize("now_s", [14, 60])
+def test_the_last_report_of_a_dead_node_does_not_blame_one_that_has_returned(now_s):
+    gaps = gossip_gaps({"a": written(0, b=0), "b": written(14, a=14)}, at(now_s))
+    assert (gaps.blocked, gaps.dead, gaps.outdated) == ((), {"a"}, {"a"})
+
+
+def test_a_speaker_that_confirms_its_report_is_blocked_and_not_dead():
+    gaps = gossip_gaps({"a": written(4, b=0), "b": written(2, a=2)}, at(4))
+    assert (gaps.blocked, gaps.unconfirmed, gaps.silent) == (BOTH_WAYS, set(), set())
+
+
+def test_a_speaker_whose_pod_stays_ready_is_blocked_and_not_dead():
+    gaps = gossip_gaps({"a": written(16, b=0), "b": written(30, a=30)}, at(110))
+    assert (gaps.blocked, gaps.unconfirmed, gaps.silent) == (BOTH_WAYS, set(), set())
+
+
+@pytest.mark.parametrize(("lacking", "dead"), [(("a",), set()), ((), {"b"})])
+def test_a_speaker_without_the_api_server_cannot_take_its_report_back(lacking, dead):
+    third = facts(written=at(8), gossip=GossipFacts(port=7946, nodes_without_api=lacking))
+    assert gossip_gaps({"a": written(0, b=0), "b": written(5), "c": third}, at(100)).dead == dead
+
+
+@pytest.mark.parametrize(
+    ("of_b", "now_s", "is_confirmed"),
+    [
+        (written(0), 14, False),
+        (written(0), 70, True),
+        (written(14, is_gone=False, a=10), 14, True),
+        (written(14, c=14), 14, False),
+        (written(14, c=14), 34, True),
+    ],
+    ids=["says nothing", "stays ready", "agrees", "denies", "has denied long ago"],
+)
+def test_a_blocked_path_is_confirmed_once_both_speakers_are_known_to_run(of_b, now_s, is_confirmed):
+    reports = {"a": written(14, is_gone=False, b=10), "b": of_b, "c": written(0)}
+    gaps = gossip_gaps(reports, at(now_s))
+    assert ("a", "b") in gaps.blocked
+    assert (("a", "b") not in gaps.unconfirmed) is is_confirmed
+
+
+def test_a_restart_of_one_speaker_does_not_hide_the_death_of_another():
+    reports = {"a": written(0, b=0, c=0), "b": facts(started=at(5), written=at(5)), "c": facts()}
+    assert gossip_gaps(reports, at(6)).dead == {"c"}

@@ -52,3 +52,14 @@ def test_of_two_that_name_each_other_the_later_is_right(run):
 @pytest.mark.parametrize("lack", ["UDP", "API"])
 def test_the_last_report_of_a_dead_node_does_not_count(run, lack):
     assert lack not in run([*OURS, DEAD_N2, report("n2", lack, "n1")], "status").text
+
+
+@pytest.mark.parametrize("is_mutual", [False, True])
+def test_a_service_is_in_doubt_only_if_the_unreached_speaker_runs(run, is_mutual):
+    def missing(node, other):
+        later = "2026-01-01T12:00:10Z"
+        return facts(node, written=later, unreached=[{"node": other, "since": later}])
+
+    objects = [*OURS, missing("n1", "n2"), *[missing("n2", "n1")] * is_mutual]
+    assert "does not reach port 7946" in text_of(run(objects, "status"))
+    assert ("is in doubt" in text_of(run(objects, "explain", "default/web"))) is is_mutual

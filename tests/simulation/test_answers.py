@@ -34,6 +34,8 @@ WEEKS = {
     "day; at 0 api a for 3; at 2 patch n1 for 6",
     "a reporter that dies": "week metal n1 n2; app a l2 Cluster 10.0.0.13 n1 n2 pre-stop=3; day; "
     "at 0 cable n2 for 10; at 3 rough-patch n1 for 15",
+    "a reporter that hangs": "week production n1 n2; app a l2 Local 10.0.0.64 n1 n2 daemon-set; "
+    "day; at 0 off n2 for 8; at 7 pause n1 for 12",
 }
 
 

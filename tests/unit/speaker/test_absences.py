@@ -3,6 +3,8 @@
 from dataclasses import replace
 from datetime import UTC, datetime
 
+import pytest
+
 from ferrolb.speaker.facts.absences import RECONNECTED_S, Absences, Contacts
 
 WALL = datetime(2026, 1, 1, tzinfo=UTC)
@@ -64,3 +66,15 @@ def test_the_only_other_node_stays_reported_during_a_long_reboot():
     left = replace(WELL, members=NONE, missing={"n2"}, former={"n2"}, closed={"n2"})
     assert report(absences, 0, replace(left, silent={"n2"})) == {"n2": True}
     assert report(absences, 12, left) == {"n2": True}
+
+
+N2_DEAD = replace(WELL, members={"n3"}, missing={"n2"}, former={"n2"}, dead={"n2"}, closed={"n2"})
+
+
+@pytest.mark.parametrize(("later", "reported"), [(WELL, {}), (N2_DEAD, {"n2": True})])
+def test_a_speaker_that_wakes_from_a_pause_looks_again(later, reported):
+    absences = Absences()
+    report(absences, 0, N2_DEAD)
+    assert report(absences, 4, N2_DEAD) == {"n2": True}
+    assert report(absences, 16, replace(N2_DEAD, was_paused=True)) == {}
+    assert report(absences, 20, later) == reported

@@ -48,10 +48,12 @@ class Contacts:
     """Missing nodes that answer neither a ping nor at a TCP port."""
     has_api: bool
     has_all_links: bool
+    was_paused: bool = False
+    """Whether this speaker has just woken from a pause, so that all of the above may be old."""
 
 
 class Absences:
-    """Follows `Contacts`. What this node has seen while it was cut off is forgotten afterwards."""
+    """Follows `Contacts`. What this node saw while cut off, or before a pause, is forgotten."""
 
     def __init__(self) -> None:
         self.unreached: tuple[UnreachedFacts, ...] = ()
@@ -67,7 +69,7 @@ class Absences:
         lost = {*seen.silent, *seen.dead, *(self._silent & seen.missing)}
         is_alone = bool(lost) and seen.members <= lost
         is_cut_off = is_alone or not seen.has_api
-        if self._was_cut_off and not (is_alone and seen.has_api):
+        if seen.was_paused or (self._was_cut_off and not (is_alone and seen.has_api)):
             self._missed.observe((), (now, wall))
             self._silent = frozenset()
         self._was_cut_off = is_cut_off
@@ -81,7 +83,9 @@ class Absences:
         # if this node is the one that is cut off, the others will have said so within the patience
         may_be_own_fault = not seen.has_all_links or (is_alone and len(lost) > 1)
         found = []
-        for name, (since, since_wall) in missed.items() if seen.has_api else ():
+        for name, (since, since_wall) in (
+            missed.items() if seen.has_api and not seen.was_paused else ()
+        ):
             is_lasting = now - since >= patience_s
             if is_lasting or name in self._silent:
                 is_sure = is_lasting or not may_be_own_fault

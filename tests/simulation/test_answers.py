@@ -44,6 +44,11 @@ def test_served_service_is_not_blamed(week):
     assert answers.faults_of(parse_story(week)) == {}
 
 
+def test_death_during_an_outage_of_the_api_server_is_reported():
+    week = "week virtual n1 n2 n3; app a l2 Cluster 10.0.0.79 n1 n3; day; "
+    assert answers.faults_of(parse_story(week + "at 0 api all for 25; at 12 off n2 for 30")) == {}
+
+
 @pytest.mark.parametrize("seed", range(amount(1, long=100)))
 def test_generated_week_passes(seed):
     assert answers.faults_of(answers.story_at(seed)) == {}

@@ -71,6 +71,18 @@ def test_the_only_other_node_stays_reported_during_a_long_reboot():
 N2_DEAD = replace(WELL, members={"n3"}, missing={"n2"}, former={"n2"}, dead={"n2"}, closed={"n2"})
 
 
+@pytest.mark.parametrize("members", [{"n3"}, NONE], ids=["three nodes", "two nodes"])
+@pytest.mark.parametrize(("closed", "reported"), [({"n2"}, {"n2": True}), (NONE, {})])
+def test_a_node_that_is_still_dead_is_reported_when_the_api_server_returns(
+    members, closed, reported
+):
+    absences = Absences()
+    seen = replace(N2_DEAD, members=members)
+    for now in (0, 20):
+        assert report(absences, now, replace(seen, has_api=False)) == {}
+    assert report(absences, 22, replace(seen, closed=closed)) == reported
+
+
 @pytest.mark.parametrize(("later", "reported"), [(WELL, {}), (N2_DEAD, {"n2": True})])
 def test_a_speaker_that_wakes_from_a_pause_looks_again(later, reported):
     absences = Absences()

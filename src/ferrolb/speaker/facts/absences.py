@@ -62,6 +62,7 @@ class Absences:
         self._missed: FirstSeen[NodeName, tuple[float, datetime]] = FirstSeen()
         self._silent: Set[NodeName] = frozenset()
         self._was_cut_off = False
+        self._had_api = True
         self._cut_off_at = -inf
 
     def observe(self, seen: Contacts, *, now: float, wall: datetime) -> None:
@@ -72,7 +73,10 @@ class Absences:
         if seen.was_paused or (self._was_cut_off and not (is_alone and seen.has_api)):
             self._missed.observe((), (now, wall))
             self._silent = frozenset()
-        self._was_cut_off = is_cut_off
+        if seen.has_api and not self._had_api and len(lost) == 1:
+            # the network has worked for some seconds by now, so a living node would have answered
+            self._silent = lost & seen.closed
+        self._was_cut_off, self._had_api = is_cut_off, seen.has_api
         if is_cut_off:
             self._cut_off_at = now
         self.trusts_probes = now >= self._cut_off_at + RECONNECTED_S

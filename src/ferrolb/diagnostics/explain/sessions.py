@@ -20,15 +20,17 @@ from ferrolb.diagnostics.explain.catalogue import (
     of_bgp,
     of_node_values,
     of_nodes,
-    of_programs,
 )
-from ferrolb.diagnostics.explain.finding import age_s, time_of
+from ferrolb.diagnostics.explain.finding import time_of
 from ferrolb.diagnostics.explain.node_values import doubtful_values, no_session
 from ferrolb.diagnostics.explain.peer_users import PeerUsers
-from ferrolb.diagnostics.explain.programs import speaker_complaint, speaker_problem
+from ferrolb.diagnostics.explain.programs import (
+    is_only_starting,
+    speaker_complaint,
+    speaker_problem,
+)
 from ferrolb.diagnostics.explain.remedy import Remedy
 from ferrolb.diagnostics.report import Cause, Severity, name_some
-from ferrolb.diagnostics.snapshot import MOVE_S
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -137,13 +139,6 @@ def session_of(decisions: Decisions, node: NodeName, peer: str) -> SessionFacts 
     )
 
 
-def _is_starting(decisions: Decisions, node: NodeName) -> bool:
-    """Return whether a speaker is so new that it may have routes, and has not reported them."""
-    pod = decisions.snapshot.installation.speakers.get(node)
-    since_s = age_s(decisions.snapshot, pod.running_since) if pod else None
-    return since_s is not None and abs(since_s) < MOVE_S
-
-
 def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Finding:
     """Return a finding on a node's BGP session with a peer: that it is up (OK), or why not."""
     snapshot = decisions.snapshot
@@ -162,8 +157,7 @@ def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Findin
         # an error in the configuration ends no session that is in force
         is_unharmed = facts is not None and is_unknown and is_in_force
         complaint = speaker_complaint(snapshot, node, with_errors=not is_unharmed)
-        has_fault = complaint and complaint.entry is not of_programs.SPEAKER_NOT_READY
-        if _is_starting(decisions, node) and not has_fault:
+        if is_only_starting(snapshot, node, complaint):
             return of_answers.SESSION_NOT_REPORTED_YET(node=node, peer=peer.name, router=router)
         return complaint or entry(node=node, peer=peer.name, router=router)
     if session.is_up:

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 _HARMLESS: Final = frozenset(
     (
         of_bgp.BFD_DOWN,
+        of_bgp.FLAPPING,
         of_bgp.NO_GRACEFUL_RESTART,
         of_layer2.GOSSIP_ONE_PROTOCOL,
         of_layer2.PLACEMENT_NOT_IN_FORCE,
@@ -30,7 +31,7 @@ _HARMLESS: Final = frozenset(
         of_services.POOL_NOT_FOUND,
     )
 )
-"""Warnings that concern only a later failover or assignment, or a wish that was not granted."""
+"""Warnings about past outages, a later failover or assignment, or a wish that was not granted."""
 
 
 def is_remark(finding: Finding) -> bool:

@@ -6,9 +6,15 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 import pytest
+from tests.support.cluster import advertisement
+from tests.support.routing import bgp_ad, peer_object
 from tests.unit.diagnostics.explain.saved_objects import (
+    DOWN,
+    ETH1,
     NOON,
     OURS,
+    facts,
+    obj,
     pod,
     served,
 )
@@ -50,3 +56,39 @@ def unready_speaker(node):
 def test_an_elected_speaker_has_some_seconds_to_become_ready(explain, after_s, answer):
     objects = [*UNREPORTED, *served("db", "10.0.0.9"), unready_speaker("n1"), unready_speaker("n2")]
     assert explain(objects, after_s=after_s) == answer
+
+
+def routed(*sessions):
+    labels = {"metallb.io/service-name": "web", "metallb.io/service-namespace": "default"}
+    status = {"node": "n1", "serviceName": "web", "serviceNamespace": "default"}
+    status["peers"] = [session["peer"] for session in sessions]
+    return [
+        *UNREPORTED,
+        advertisement(ipAddressPools=["other"]),
+        bgp_ad(),
+        peer_object(),
+        obj("metallb.io/v1beta1/ServiceBGPStatus", "web", labels=labels, status=status),
+        *(facts(node, sessions=sessions, interfaces=[ETH1]) for node in ("n1", "n2")),
+    ]
+
+
+FLAPPING = DOWN | {"flapping": "the connection is lost"}
+
+
+@pytest.mark.parametrize(
+    ("state", "health"),
+    [
+        ({"isUp": True}, "ok"),
+        ({"isUp": True, "losesEcho": True}, "inDoubt"),
+        ({"failure": "other"}, "failing"),
+    ],
+    ids=["up again", "will end again", "down"],
+)
+def test_lost_sessions_are_a_remark_once_the_session_is_back(explain, state, health):
+    assert explain(routed(FLAPPING | state)) == (health, "sessionFlaps")
+
+
+def test_that_remark_hides_no_doubt_about_another_session(explain):
+    back = FLAPPING | {"isUp": True}
+    objects = routed(back | {"losesEcho": True}, back | {"peer": "second"})
+    assert explain(objects) == ("inDoubt", "sessionFlaps")

@@ -131,7 +131,7 @@ FLAPPING = Entry(
     "the session with the router {router} keeps ending: {why}",
     ("read the router's log, and check the link and the timers of both sides",),
     meaning="Three sessions were lost within ten minutes. While the session is down, this is an "
-    "error.",
+    "error. While it is up, it is a remark for a Service, unless BFD echo is the cause.",
     remedy=(
         "Fix the cause that the finding names. If it is BFD echo, [let the node forward the echo "
         "packets](bgp.md#limits-of-bfd)."

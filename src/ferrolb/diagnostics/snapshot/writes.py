@@ -81,6 +81,10 @@ class Writes:
         yield self._newest.get(key, "")
         yield from (self._newest.get(node, "") for node in (_EVERY_SERVICE, *nodes))
 
+    def of_statuses(self, node: str) -> str:
+        """Return when a node's speaker last wrote a Service's status object; "" if unknown."""
+        return self._newest.get(f"status/{node}", "")
+
     @cached_property
     def _newest(self) -> dict[ServiceKey | str, str]:
         newest = defaultdict[ServiceKey | str, str](str)
@@ -107,7 +111,8 @@ def _subjects(kind: str, head: _Head) -> tuple[ServiceKey | str, ...]:
     if kind == "Pod":
         return (head.spec.node_name,) if head.spec and head.spec.node_name else ()
     if kind in STATUS_KINDS:
-        return service_of_status(labels), labels.get("metallb.io/node", "?")
+        node = labels.get("metallb.io/node", "?")
+        return service_of_status(labels), node, f"status/{node}"
     if kind == "EndpointSlice":
         return (ServiceKey(meta.namespace, labels.get("kubernetes.io/service-name", "")),)
     return (ServiceKey(meta.namespace, meta.name) if kind == "Service" else _EVERY_SERVICE,)

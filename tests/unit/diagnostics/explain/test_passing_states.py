@@ -27,6 +27,7 @@ from ferrolb.model import ServiceKey
 
 pytestmark = pytest.mark.rule("ASK-1")
 
+MINUTE_LATER = "2026-01-01T12:01:00Z"
 UNREPORTED = [one for one in OURS if one["kind"] != "ServiceL2Status"]
 
 
@@ -58,16 +59,19 @@ def test_an_elected_speaker_has_some_seconds_to_become_ready(explain, after_s, a
     assert explain(objects, after_s=after_s) == answer
 
 
-def routed(*sessions):
+def routed(*sessions, reported_at=""):
     labels = {"metallb.io/service-name": "web", "metallb.io/service-namespace": "default"}
     status = {"node": "n1", "serviceName": "web", "serviceNamespace": "default"}
     status["peers"] = [session["peer"] for session in sessions]
+    labels["metallb.io/node"] = "n1"
+    reported = obj("metallb.io/v1beta1/ServiceBGPStatus", "web", labels=labels, status=status)
+    reported["metadata"]["creationTimestamp"] = reported_at or NOON
     return [
         *UNREPORTED,
         advertisement(ipAddressPools=["other"]),
         bgp_ad(),
         peer_object(),
-        obj("metallb.io/v1beta1/ServiceBGPStatus", "web", labels=labels, status=status),
+        reported,
         *(facts(node, sessions=sessions, interfaces=[ETH1]) for node in ("n1", "n2")),
     ]
 
@@ -92,3 +96,10 @@ def test_that_remark_hides_no_doubt_about_another_session(explain):
     back = FLAPPING | {"isUp": True}
     objects = routed(back | {"losesEcho": True}, back | {"peer": "second"})
     assert explain(objects) == ("inDoubt", "sessionFlaps")
+
+
+@pytest.mark.parametrize(("reported_at", "is_failing"), [(MINUTE_LATER, False), (NOON, True)])
+def test_an_unready_speaker_that_has_just_written_a_status_runs(explain, reported_at, is_failing):
+    objects = routed(DOWN | {"isUp": True}, reported_at=reported_at)
+    health, _ = explain([*objects, unready_speaker("n1"), unready_speaker("n2")], after_s=61)
+    assert (health == "failing") is is_failing

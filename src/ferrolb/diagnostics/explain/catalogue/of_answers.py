@@ -78,7 +78,7 @@ ROUTES_MAY_BE_KEPT = NOT_READABLE.variant(
     concerns=(Kind.NODE,),
 )
 SESSION_NOT_REPORTED_YET = NOT_READABLE.variant(
-    "the speaker has just started, and has not reported its session with {router} yet",
+    "the speaker has just started or resumed, and has not reported its session with {router} yet",
     "run this command again in a few seconds",
     concerns=(Kind.NODE, Kind.PEER),
 )

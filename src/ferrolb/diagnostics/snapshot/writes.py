@@ -81,6 +81,10 @@ class Writes:
         yield self._newest.get(key, "")
         yield from (self._newest.get(node, "") for node in (_EVERY_SERVICE, *nodes))
 
+    def of_node(self, node: str) -> str:
+        """Return when a Node was last changed, apart from its status; "" if unknown."""
+        return self._newest.get(f"Node/{node}", "")
+
     def of_statuses(self, node: str) -> str:
         """Return when a node's speaker last wrote a Service's status object; "" if unknown."""
         return self._newest.get(f"status/{node}", "")
@@ -113,6 +117,8 @@ def _subjects(kind: str, head: _Head) -> tuple[ServiceKey | str, ...]:
     if kind in STATUS_KINDS:
         node = labels.get("metallb.io/node", "?")
         return service_of_status(labels), node, f"status/{node}"
+    if kind == "Node":
+        return _EVERY_SERVICE, f"Node/{meta.name}"
     if kind == "EndpointSlice":
         return (ServiceKey(meta.namespace, labels.get("kubernetes.io/service-name", "")),)
     return (ServiceKey(meta.namespace, meta.name) if kind == "Service" else _EVERY_SERVICE,)

@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 import pytest
-from tests.support.cluster import advertisement
+from tests.support.cluster import advertisement, node
 from tests.support.routing import bgp_ad, peer_object
 from tests.unit.diagnostics.explain.saved_objects import (
     DOWN,
@@ -44,8 +44,8 @@ def explain(tmp_path):
     return explain
 
 
-def unready_speaker(node):
-    made = pod("speaker", node)
+def unready_speaker(name):
+    made = pod("speaker", name)
     made["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
     made["status"]["containerStatuses"][0]["state"] = {"running": {"startedAt": NOON}}
     return made
@@ -72,7 +72,7 @@ def routed(*sessions, reported_at=""):
         bgp_ad(),
         peer_object(),
         reported,
-        *(facts(node, sessions=sessions, interfaces=[ETH1]) for node in ("n1", "n2")),
+        *(facts(name, sessions=sessions, interfaces=[ETH1]) for name in ("n1", "n2")),
     ]
 
 
@@ -103,3 +103,21 @@ def test_an_unready_speaker_that_has_just_written_a_status_runs(explain, reporte
     objects = routed(DOWN | {"isUp": True}, reported_at=reported_at)
     health, _ = explain([*objects, unready_speaker("n1"), unready_speaker("n2")], after_s=61)
     assert (health == "failing") is is_failing
+
+
+@pytest.mark.parametrize(
+    ("cordoned_at", "replaced_at", "health"),
+    [("2026-01-01T12:00:03Z", NOON, "ok"), (NOON, "2026-01-01T12:00:03Z", "failing")],
+    ids=["cordoned later", "cordoned before"],
+)
+def test_routers_keep_the_routes_of_a_speaker_that_ended_before_a_cordon(
+    explain, cordoned_at, replaced_at, health
+):
+    objects = [one for one in routed() if one["kind"] != "ServiceBGPStatus"]
+    for name in ("n1", "n2"):
+        cordoned = node(name) | {"spec": {"unschedulable": True}}
+        cordoned["metadata"]["managedFields"] = [{"time": cordoned_at}]
+        replaced = pod("speaker", name, waiting="ContainerCreating")
+        replaced["metadata"]["creationTimestamp"] = replaced_at
+        objects += [cordoned, replaced]
+    assert explain([*objects, peer_object(enableGracefulRestart=True)], after_s=5)[0] == health

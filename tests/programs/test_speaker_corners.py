@@ -75,6 +75,13 @@ async def test_routed_addresses_are_probed_and_the_results_are_published():
 
 
 @in_virtual_time
+async def test_failing_probes_through_a_living_node_are_published():
+    async with running(SPEAKERS, BGP, pods("n1")) as cluster:
+        cluster["n2"].forwards = False
+        assert f"fact n1 lanes.silent={IP}" in await cluster.after(2 * REPORT_S)
+
+
+@in_virtual_time
 async def test_useless_statuses_do_not_hide_the_owner_from_starting_speakers():
     async with running(
         SPEAKERS, annotated(LAYER2, "failback", "never"), MAINTENANCE, NO_PROBES

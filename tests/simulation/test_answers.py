@@ -30,6 +30,8 @@ WEEKS = {
     "at 0 update n2 for 3",
     "maintenance during a graceful restart": "week production n1 n2; "
     "app b bgp Local 10.7.0.65 n1; day; at 0 update n1 for 6; at 3 maintenance n1 for 12",
+    "probes through a node that has just died": "week production n1 n2 n3 favourite=n3; "
+    "app a l2 Local 10.0.0.16 n1 n2 n3; app b bgp Cluster 10.7.0.98 n2 n3; day; at 0 off n1 for 8",
     "an owner without the API server": "week production n1 n2 n3; "
     "app c l2 Local 10.1.0.96 n1 n2 n3; day; at 0 patch all for 6; at 14 api n3 for 20",
     "a reporter that reboots": "week defaults n1 n2; app a l2 Local 10.0.0.112 n1 n2 pre-stop=3; "

@@ -28,16 +28,29 @@ WEEKS = {
     "app b bgp Local 10.7.0.86 n2; day; at 0 cut a for 2",
     "a graceful restart": "week production-metal n1 n2; app b bgp Local 10.7.0.89 n2; day; "
     "at 0 update n2 for 3",
+    "maintenance during a graceful restart": "week production n1 n2; "
+    "app b bgp Local 10.7.0.65 n1; day; at 0 update n1 for 6; at 3 maintenance n1 for 12",
+    "probes through a node that has just died": "week production n1 n2 n3 favourite=n3; "
+    "app a l2 Local 10.0.0.16 n1 n2 n3; app b bgp Cluster 10.7.0.98 n2 n3; day; at 0 off n1 for 8",
     "an owner without the API server": "week production n1 n2 n3; "
     "app c l2 Local 10.1.0.96 n1 n2 n3; day; at 0 patch all for 6; at 14 api n3 for 20",
     "a reporter that reboots": "week defaults n1 n2; app a l2 Local 10.0.0.112 n1 n2 pre-stop=3; "
     "day; at 0 api a for 3; at 2 patch n1 for 6",
+    "a reporter that dies": "week metal n1 n2; app a l2 Cluster 10.0.0.13 n1 n2 pre-stop=3; day; "
+    "at 0 cable n2 for 10; at 3 rough-patch n1 for 15",
+    "a reporter that hangs": "week production n1 n2; app a l2 Local 10.0.0.64 n1 n2 daemon-set; "
+    "day; at 0 off n2 for 8; at 7 pause n1 for 12",
 }
 
 
 @pytest.mark.parametrize("week", WEEKS.values(), ids=list(WEEKS))
 def test_served_service_is_not_blamed(week):
     assert answers.faults_of(parse_story(week)) == {}
+
+
+def test_death_during_an_outage_of_the_api_server_is_reported():
+    week = "week virtual n1 n2 n3; app a l2 Cluster 10.0.0.79 n1 n3; day; "
+    assert answers.faults_of(parse_story(week + "at 0 api all for 25; at 12 off n2 for 30")) == {}
 
 
 @pytest.mark.parametrize("seed", range(amount(1, long=100)))

@@ -48,10 +48,12 @@ class Contacts:
     """Missing nodes that answer neither a ping nor at a TCP port."""
     has_api: bool
     has_all_links: bool
+    was_paused: bool = False
+    """Whether this speaker has just woken from a pause, so that all of the above may be old."""
 
 
 class Absences:
-    """Follows `Contacts`. What this node has seen while it was cut off is forgotten afterwards."""
+    """Follows `Contacts`. What this node saw while cut off, or before a pause, is forgotten."""
 
     def __init__(self) -> None:
         self.unreached: tuple[UnreachedFacts, ...] = ()
@@ -60,6 +62,7 @@ class Absences:
         self._missed: FirstSeen[NodeName, tuple[float, datetime]] = FirstSeen()
         self._silent: Set[NodeName] = frozenset()
         self._was_cut_off = False
+        self._had_api = True
         self._cut_off_at = -inf
 
     def observe(self, seen: Contacts, *, now: float, wall: datetime) -> None:
@@ -67,10 +70,13 @@ class Absences:
         lost = {*seen.silent, *seen.dead, *(self._silent & seen.missing)}
         is_alone = bool(lost) and seen.members <= lost
         is_cut_off = is_alone or not seen.has_api
-        if self._was_cut_off and not (is_alone and seen.has_api):
+        if seen.was_paused or (self._was_cut_off and not (is_alone and seen.has_api)):
             self._missed.observe((), (now, wall))
             self._silent = frozenset()
-        self._was_cut_off = is_cut_off
+        if seen.has_api and not self._had_api and len(lost) == 1:
+            # the network has worked for some seconds by now, so a living node would have answered
+            self._silent = lost & seen.closed
+        self._was_cut_off, self._had_api = is_cut_off, seen.has_api
         if is_cut_off:
             self._cut_off_at = now
         self.trusts_probes = now >= self._cut_off_at + RECONNECTED_S
@@ -81,7 +87,9 @@ class Absences:
         # if this node is the one that is cut off, the others will have said so within the patience
         may_be_own_fault = not seen.has_all_links or (is_alone and len(lost) > 1)
         found = []
-        for name, (since, since_wall) in missed.items() if seen.has_api else ():
+        for name, (since, since_wall) in (
+            missed.items() if seen.has_api and not seen.was_paused else ()
+        ):
             is_lasting = now - since >= patience_s
             if is_lasting or name in self._silent:
                 is_sure = is_lasting or not may_be_own_fault

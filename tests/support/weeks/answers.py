@@ -113,6 +113,7 @@ class Onlooker:
 
     def _follow_troubles(self):
         world = self._world
+        world.segment.read_frames()  # the answers know of a move since the last tick
         now = clock.now()
         for name, machine in world.machines.items():
             is_up = machine.is_working and not (machine.is_blind or self._lacks_session(name))

@@ -96,9 +96,14 @@ class Subscription:
         self._failing_since = inf
         return was_cut_off
 
-    def outages(self, failover_s_of: Callable[[NodeName], float]) -> dict[NodeName, Outage]:
-        """Return the nodes that are down. The subscriber says which failover time it goes by."""
-        if self._connected_at < self._disconnected_at + RECONNECT_S:
+    def outages(
+        self, failover_s_of: Callable[[NodeName], float], *, reconnect_s: float = RECONNECT_S
+    ) -> dict[NodeName, Outage]:
+        """Return the nodes that are down; none for `reconnect_s` after this one was cut off.
+
+        The subscriber says which failover time it goes by.
+        """
+        if self._connected_at < self._disconnected_at + reconnect_s:
             return {}
         found = {}
         for name, since in self.missed().items():

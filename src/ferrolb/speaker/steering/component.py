@@ -36,6 +36,12 @@ REST_S: Final = 10.0
 GATHER_S: Final = 0.01
 """Changes of Services are gathered for so long."""
 
+UNMET_S: Final = 60.0
+"""A new speaker also watches the nodes that it has not met, for so long.
+
+They may have died before its start. After this time, Kubernetes has removed their Pods.
+"""
+
 MAX_PINGED: Final = 64
 """The most nodes that are pinged at a time. A node that is cut off misses all others."""
 
@@ -55,6 +61,8 @@ class DeadPods:
     ) -> None:
         self._interfaces = interfaces
         self._members = members
+        self._now = shared.now
+        self._unmet_until = shared.now() + UNMET_S
         self._failover = speakers.failover
         self._liveness = speakers.failover.machine.liveness
         self._kube_proxy = kube_proxy
@@ -107,8 +115,9 @@ class DeadPods:
     def _follow_nodes(self) -> None:
         """Have the nodes watched. One that was never in the gossip may be behind a firewall."""
         members, echoes = self._members, self._liveness.echoes
-        met = members.names.union(members.former) if self._is_on else frozenset()
-        watched = frozenset(self._pods.nodes & met)
+        unmet = members.discovery.nodes.values() if self._now() < self._unmet_until else ()
+        known = members.names.union(members.former, unmet) if self._is_on else frozenset()
+        watched = frozenset(self._pods.nodes & known)
         self._failover.machine.nodes.watch_slowly(watched)
         # a successor pings the owner already, and needs the rules as soon as it has taken over
         needed = [
@@ -127,7 +136,7 @@ class DeadPods:
         """A node stays dead until it answers, also while a takeover counts its silence anew."""
         liveness = self._liveness
         outages = self._subscriber.subscription.outages(
-            lambda name: liveness.times_of(name).short_s
+            lambda name: liveness.times_of(name).short_s, reconnect_s=0.0
         )
         dead = frozenset(name for name in outages if outages[name].is_dead or name in self._dead)
         if dead != self._dead:

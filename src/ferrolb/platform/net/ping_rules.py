@@ -54,7 +54,7 @@ def _fill(
     is_ours = nft.is_icmp(family, family.echo_request)
     is_ours += nft.destination(family) + nft.member("addresses")
     translate = is_ours + nft.translate_destination(family, own.packed)
-    for hook in Hook:
+    for hook in Hook.PREROUTING, Hook.OUTPUT:
         name = hook.name.lower()
         table.chain(name, [translate], base=nft.Base("nat", hook, _BEFORE_PROXY))
         if has_zones:

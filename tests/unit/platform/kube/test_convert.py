@@ -83,6 +83,7 @@ def test_every_field_arrives() -> None:
         is_local=True,
         selector=(("a", "1"), ("b", "2")),
         ports=(Port("UDP", 53), Port("TCP", 80)),
+        has_flows=True,
         ingress=(Ingress(ip=ip_address("192.0.2.1")),),
     )
 

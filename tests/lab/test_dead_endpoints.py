@@ -20,7 +20,10 @@ def cluster(tmp_path, monkeypatch, request):
     """Both Services have a Pod on each node, and their address on n1. Only `web` opts in."""
     monkeypatch.setenv("FERROLB_DROP_DEAD_ENDPOINTS", "true")
     is_fast = getattr(request, "param", "fast") == "fast"
-    with Lab.up(LabOptions(name="dead", root=tmp_path, has_fast_failover=is_fast)) as lab:
+    options = LabOptions(
+        name="dead", root=tmp_path, has_fast_failover=is_fast, has_net_admin=is_fast
+    )
+    with Lab.up(options) as lab:
         up = LabCluster(folder=tmp_path, kubeconfig=lab.kubeconfig, lab=lab)
         up.wait_members()
         for node in NODES:
@@ -82,7 +85,7 @@ def test_a_dead_nodes_pod_is_dropped_if_its_service_asks_and_else_reported(clust
 
 
 # The lab's own FERROLB_FAILOVER_TIME would take precedence over the annotation.
-@pytest.mark.parametrize("cluster", ["defaults"], indirect=True)
+@pytest.mark.parametrize("cluster", ["as under the operator"], indirect=True)
 def test_a_needless_move_is_told_and_an_annotation_raises_the_time_even_without_the_api(cluster):
     lab = cluster.lab
 

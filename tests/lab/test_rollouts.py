@@ -16,7 +16,8 @@ OWN = "10.99.0.11"  # n1's, and n2 wins its election
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with running(tmp_path_factory.mktemp("lab"), nodes=2) as up:
+    """Kept connections would let the address leave a terminating Pod at once."""
+    with running(tmp_path_factory.mktemp("lab"), nodes=2, has_net_admin=False) as up:
         local = web("web", IP, app=None, externalTrafficPolicy="Local")
         up.apply(pool("main", f"{IP}/32", f"{OWN}/32"), local)
         up.wait_members()

@@ -92,7 +92,7 @@ async def test_a_pause_moves_nothing_and_a_death_takes_the_long_time(unkept):
     [
         ({}, 0.3),
         (KEEPING, 0.3),
-        (VIRTUAL, 3),
+        (VIRTUAL, 1),
         (NOT_KEEPING | flags("n1", keeps_connections=True), LONG_S),
         (flags("n1", keeps_connections=False), LONG_S),
         (flags("n3", keeps_connections=False), LONG_S),
@@ -163,7 +163,9 @@ async def test_an_explicit_time_holds_for_each_protocol(udp):
         await assert_failover_takes(cluster, 2)
 
 
-@pytest.mark.parametrize(("settings", "seconds"), [({}, LONG_S), (KEEPING, 0.3)])
+@pytest.mark.parametrize(
+    ("settings", "seconds"), [({}, LONG_S), (KEEPING, 0.3), (joined(KEEPING, VIRTUAL), 3)]
+)
 @in_virtual_time
 async def test_dead_endpoints_wait_for_the_long_time_unless_the_flag_is_set(settings, seconds):
     async with three(joined(settings, flags("speaker", drops_dead_endpoints=True))) as cluster:

@@ -112,7 +112,7 @@ class Program:
             {port.name: port for port in self.ports},
             unplugged={name} if self.node.no_carrier else set(),
             muted=self.announcer.choice.muted,
-            wait_s=times.short_s if self.world.setup.is_move_harmless else times.long_s,
+            wait_s=times.harmless_s if self.world.setup.is_move_harmless else times.long_s,
             now=self.world.now,
         )
         return name not in self._links.working

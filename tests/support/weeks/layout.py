@@ -45,7 +45,7 @@ class Settings:
 
     def failover_s(self, app):
         """Return the failover time of an app's address on a node whose speaker runs."""
-        return self.times.short_s if self.moves_harmlessly(app) else self.times.long_s
+        return self.times.harmless_s if self.moves_harmlessly(app) else self.times.long_s
 
     def waits_like_metallb(self, app):
         return self.times.short_s < self.times.long_s and not self.moves_harmlessly(app)

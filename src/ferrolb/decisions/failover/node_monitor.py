@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from itertools import chain, islice
 from typing import TYPE_CHECKING
 
@@ -98,16 +97,21 @@ class NodeMonitor:
     def silence_report(self, *, has_flows: bool) -> SilenceReport:
         """Return which nodes of `watch_also` this speaker watches and misses.
 
-        `has_flows` chooses the failover time, as for an address.
+        `has_flows` chooses the failover time, as for an address, but never one below the short one.
 
         If this node is cut off, others name it after its own failover time. So by then it must
         name them, even if their time is longer.
         """
         echoes = self._echoes
         watched = self._also_watched.intersection(self.watched)
-        health = partial(echoes.health, has_flows=has_flows)
-        silent = frozenset(n for n in watched if health(EchoTarget(n)) is Reachability.DEAD)
-        own_s = echoes.failover_s_of(self._node, has_flows=has_flows)
+
+        def time_of(name: NodeName) -> float:
+            short_s = self._ctx.liveness.times_of(name).short_s
+            return max(short_s, echoes.failover_s_of(name, has_flows=has_flows))
+
+        dead = (name for name in watched if echoes.health(EchoTarget(name)) is Reachability.DEAD)
+        silent = frozenset(name for name in dead if echoes.is_missed_for(name, time_of(name)))
+        own_s = time_of(self._node)
         named = silent.union(name for name in watched if echoes.is_missed_for(name, own_s))
         return SilenceReport(named, frozenset(filter(self._is_confirmed, silent)))
 

@@ -97,9 +97,10 @@ class Liveness:
     def failover_s_of(self, node: NodeName, *, has_flows: bool = False) -> float:
         """Return how long a node may be silent before it counts as dead; see `times`."""
         report = self._report_of(node)
-        is_harmless = report is not None and report.is_move_harmless and not has_flows
         times = self.times_of(node)
-        return times.short_s if is_harmless or self.speakers.has_ended(node) else times.long_s
+        if report is not None and report.is_move_harmless and not has_flows:
+            return times.harmless_s
+        return times.short_s if self.speakers.has_ended(node) else times.long_s
 
     def times_of(self, node: NodeName) -> FailoverTimes:
         """Return the failover times that a node has published, within their limits."""

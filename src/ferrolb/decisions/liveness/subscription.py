@@ -33,6 +33,8 @@ class Outage(NamedTuple):
     """Whether it has lasted for the node's failover time."""
     may_be_older: bool
     """Whether it began before the first ping."""
+    follows_cut: bool = False
+    """Whether this node was itself cut off at its beginning, or since."""
 
 
 class Subscription:
@@ -113,7 +115,7 @@ class Subscription:
                 contact = self._echoes.contact(EchoTarget(name))
                 is_dead = seconds >= failover_s and self._echoes.is_missed_for(name, failover_s)
                 may_be_older = not contact.has_answered and since > self._counts_from
-                found[name] = Outage(seconds, is_dead, may_be_older)
+                found[name] = Outage(seconds, is_dead, may_be_older, since < self._counts_from)
         return found
 
     def hanging(self, *, now: float) -> set[NodeName]:

@@ -1,9 +1,9 @@
 """How long a node may be silent before it counts as dead: the defaults and the limits.
 
-A move breaks open connections, while a pause only delays them. So an address gets the *long* time,
-unless a move costs nothing more: it has only TCP and its node's connections are kept, or its
-speaker has ended, so that the node is probably shutting down. Then it gets the *short* time of its
-node's kind of machine.
+A move breaks open connections, while a pause only delays them. So an address gets the *long* time.
+If its speaker has ended, the node is probably shutting down, and gets the *short* time of its kind
+of machine. If it has only TCP and its node's connections are kept, a needless move is harmless, and
+even a virtual machine gets at most `HARMLESS_FAILOVER_S`.
 """
 
 from __future__ import annotations
@@ -21,6 +21,9 @@ PHYSICAL_FAILOVER_S: Final = 0.3
 
 VIRTUAL_FAILOVER_S: Final = 3.0
 """The short time on a virtual machine, which snapshots and live migrations pause."""
+
+HARMLESS_FAILOVER_S: Final = 1.0
+"""In generated weeks with pauses, this breaks no more kept connections than 3 s."""
 
 REBOOT_S: Final = 1.0
 """No reboot takes less. With a longer failover time, one may pass for a pause."""
@@ -71,6 +74,11 @@ class FailoverTimes(NamedTuple):
     def fixed(cls, seconds: float) -> FailoverTimes:
         """Return the times of a node whose user has set one."""
         return cls(seconds, seconds)
+
+    @property
+    def harmless_s(self) -> float:
+        """The time for a verdict that breaks nothing if it is wrong."""
+        return min(self.short_s, HARMLESS_FAILOVER_S) if self.short_s < self.long_s else self.long_s
 
 
 class Firmware(NamedTuple):

@@ -6,7 +6,7 @@ from math import ceil
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.election import read_report
-from ferrolb.decisions.liveness import VIRTUAL_FAILOVER_S
+from ferrolb.decisions.liveness import VIRTUAL_FAILOVER_S, FailoverTimes
 from ferrolb.diagnostics.explain.catalogue import of_failover
 from ferrolb.diagnostics.explain.finding import time_of
 from ferrolb.diagnostics.explain.remedy import Remedy
@@ -57,9 +57,10 @@ def _time_text(gossip: GossipFacts) -> str:
         return ""
     if report is None or report.failover_s is None:
         return "5 to 8 s, by MetalLB's timing"
-    long_s, short_s = report.failover_s, report.short_failover_s
-    if not short_s:
+    long_s = report.failover_s
+    if not report.short_failover_s:
         return f"{long_s:g} s, from {source}"
+    short_s = FailoverTimes(long_s, report.short_failover_s).harmless_s
     if report.is_move_harmless:
         return f"{short_s:g} s, from {source}; {long_s:g} s with UDP or SCTP"
     shortening = "keep connections (--keep-connections), or set --failover-time"

@@ -23,7 +23,7 @@ _DEADLINE_S: Final = 10.0
 _FAILOVER_S: Final = 15.0
 """Until another node answers; with three nodes ten are promised."""
 _FAILOVER_TIME: Final = (
-    "By default, a node may be silent for 0.3 s; a virtual machine for 3 s; with UDP, 4.5 s.\n"
+    "By default, a node may be silent for 0.3 s; a virtual machine for 1 s; with UDP, 4.5 s.\n"
 )
 _RETURN_S: Final = 15.0
 """Until the node that was dead answers again; its speaker has to start, and to find the others."""

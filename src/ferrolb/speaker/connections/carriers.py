@@ -38,6 +38,8 @@ class CarrierMonitor:
         self._liveness = speakers.failover.machine.liveness
         self._peers = peers
         self._changed = changed
+        self._reassert = interfaces.handle.reassert
+        self._lost_unseen: set[NodeName] = set()
         witnesses = NodeWitnesses(interfaces, speakers, missed=self._liveness.echoes.doubted)
         self._subscriber = Subscriber(
             speakers, witnesses.is_connected, beat_s=SLOWEST_BEAT_S, changed=self._on_results
@@ -51,10 +53,23 @@ class CarrierMonitor:
         self._subscriber.follow(dict.fromkeys(names[:MAX_PINGED] if is_on else (), ()))
 
     def _on_results(self) -> None:
+        self._undo_unseen_takeovers()
         outages = self._subscriber.subscription.outages(self._liveness.failover_s_of)
         silent_s = {name: outage.seconds for name, outage in outages.items()}
         if self._peers.on_outages(silent_s, shutting_down=[*filter(self._is_stopping, outages)]):
             self._changed()
+
+    def _undo_unseen_takeovers(self) -> None:
+        """Announce again if a node has died while this one was cut off.
+
+        It may have taken this node's addresses first, and then no record will tell.
+        """
+        subscription = self._subscriber.subscription
+        outages = subscription.outages(self._liveness.failover_s_of, reconnect_s=0.0)
+        lost = {name for name, outage in outages.items() if outage.is_dead and outage.follows_cut}
+        if lost - self._lost_unseen:
+            self._reassert()
+        self._lost_unseen = lost
 
     def _is_stopping(self, name: NodeName) -> bool:
         """Return whether a node's speaker has ended, or its Node is deleted.

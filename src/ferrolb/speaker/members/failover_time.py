@@ -42,6 +42,6 @@ class FailoverTime:
         """
         self.risk = risk
         is_long = bool(risk) or has_flows
-        self._interfaces.set_failover_time(self.times.long_s if is_long else self.times.short_s)
+        self._interfaces.set_failover_time(self.times.long_s if is_long else self.times.harmless_s)
         if self._members is not None:
             self._members.metadata.publish_harmless(is_harmless=not risk)

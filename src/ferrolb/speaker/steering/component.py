@@ -136,7 +136,7 @@ class DeadPods:
         """A node stays dead until it answers, also while a takeover counts its silence anew."""
         liveness = self._liveness
         outages = self._subscriber.subscription.outages(
-            lambda name: liveness.times_of(name).short_s, reconnect_s=0.0
+            lambda name: liveness.times_of(name).harmless_s, reconnect_s=0.0
         )
         dead = frozenset(name for name in outages if outages[name].is_dead or name in self._dead)
         if dead != self._dead:

@@ -65,7 +65,7 @@ def exposed(name, ip, *, labels=None, **spec):
 def opt_in(cluster, *, leader, standby, is_fast=True):
     """Turn the feature on by annotations, as under the operator, with two controllers.
 
-    With `is_fast` the speakers get a short failover time, so that a cut of a few seconds marks Pods.
+    `is_fast` gives the speakers a short failover time, so that a cut of a few seconds marks Pods.
     """
     cluster.apply(_ROLE.read_text())
     cluster.kubectl(

@@ -36,6 +36,9 @@ REST_S: Final = 10.0
 GATHER_S: Final = 0.01
 """Changes of Services are gathered for so long."""
 
+LINGER_S: Final = 5.0
+"""A dead node's Pod is avoided for so long after its endpoint has gone. The proxy lags behind."""
+
 UNMET_S: Final = 60.0
 """A new speaker also watches the nodes that it has not met, for so long.
 
@@ -74,6 +77,7 @@ class DeadPods:
             speakers, witnesses.is_connected, beat_s=BEAT_S, changed=self._on_results
         )
         self._dead: frozenset[NodeName] = frozenset()
+        self._avoided_until: dict[tuple[IPAddress, IPAddress], float] = {}
         self._written: Steering | None = None
         self._failure = ""
         self._is_touched = asyncio.Event()
@@ -104,7 +108,7 @@ class DeadPods:
                     self._is_touched.clear()
                     self._is_on = not await self._kube_proxy.doubt()
                     self._follow_nodes()
-                    await self._write(frozenset(self._pods.pairs(self._dead)))
+                    await self._write(self._pairs())
                     await asyncio.sleep(GATHER_S)
                     with suppress(TimeoutError):
                         async with asyncio.timeout(RENEW_S if self._dead else REST_S):
@@ -139,9 +143,18 @@ class DeadPods:
             lambda name: liveness.times_of(name).harmless_s, reconnect_s=0.0
         )
         dead = frozenset(name for name in outages if outages[name].is_dead or name in self._dead)
+        if not dead >= self._dead:
+            self._avoided_until = {}
         if dead != self._dead:
             self._dead = dead
             self.touch()
+
+    def _pairs(self) -> frozenset[tuple[IPAddress, IPAddress]]:
+        now = self._now()
+        lingering = {pair: until for pair, until in self._avoided_until.items() if now < until}
+        pods = self._pods.pairs(self._dead)
+        self._avoided_until = lingering | dict.fromkeys(pods, now + LINGER_S)
+        return frozenset(self._avoided_until)
 
     async def _write(self, pairs: frozenset[tuple[IPAddress, IPAddress]]) -> None:
         usable = self._interfaces.usable

@@ -56,6 +56,10 @@ class RouteReports:
         """Return the Services with a route that is sent or pending."""
         return (key for key, delivery in self._deliveries.items() if delivery.peers)
 
+    def sent(self) -> Iterator[ServiceKey]:
+        """Return the Services with a route that a router has."""
+        return (key for key, delivery in self._deliveries.items() if delivery.is_sent)
+
     def incomplete(self) -> list[ServiceKey]:
         """Return the Services with an address that no router has from this node."""
         return [key for key, delivery in self._deliveries.items() if delivery.missing]
@@ -92,7 +96,7 @@ class RouteReports:
         self._change(key, self._deliveries.pop(key, _NOTHING), _NOTHING, reason=reason)
 
     def _change(self, key: ServiceKey, before: Delivery, now: Delivery, *, reason: str) -> None:
-        if before.peers != now.peers:
+        if (before.peers, before.is_sent) != (now.peers, now.is_sent):
             self._status_changed(key)
         if before.addresses == now.addresses:
             return

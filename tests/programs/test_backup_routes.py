@@ -336,6 +336,7 @@ async def test_a_pause_within_the_failover_time_moves_nothing():
 async def test_a_replacement_that_is_gone_is_left_alone(monkeypatch):
     async with running(SPEAKERS, BGP, MAINTENANCE) as cluster:
         cluster.power_off("n2")
+        cluster.change(pods("n1"))  # a node with endpoints is pinged for their sake
         await asyncio.sleep(20)
         pinged = []
         monkeypatch.setattr(Echoes, "send", lambda _, ip: pinged.append(str(ip)))

@@ -7,7 +7,19 @@ from ipaddress import ip_address
 import pytest
 from tests.programs.asking import containers, explain, explain_node, status, text_of
 from tests.programs.cluster import ALL, in_virtual_time, running
-from tests.programs.objects import BGP, NODES, POOL, WEB, joined, link, node, pods, service, spec
+from tests.programs.objects import (
+    BGP,
+    NODES,
+    POOL,
+    WEB,
+    flags,
+    joined,
+    link,
+    node,
+    pods,
+    service,
+    spec,
+)
 
 from ferrolb.diagnostics.report import Severity
 
@@ -74,16 +86,17 @@ async def node_tones(cluster):
     return [(await explain_node(cluster, name)).tone for name in NODES]
 
 
+@pytest.mark.parametrize(("steers", "half"), [(True, "ok"), (False, "inDoubt")])
 @pytest.mark.parametrize("fault", [pull_cable, pull_both_cables])
 @in_virtual_time
-async def test_only_the_services_with_pods_on_the_lost_node_are_blamed(fault):
-    async with three_nodes() as cluster:
+async def test_only_the_services_with_pods_on_the_lost_node_are_blamed(fault, steers, half):
+    async with three_nodes(flags("speaker", avoids_dead_pods=steers)) as cluster:
         fault(cluster)
         strand_pods(cluster)
         await asyncio.sleep(REPORTED_S)
         found, text = await health(cluster)
         failing = dict.fromkeys(("lost", "lost2", "local"), "failing")
-        assert found == failing | {"half": "inDoubt"} | dict.fromkeys(WORKING, "ok")
+        assert found == failing | {"half": half} | dict.fromkeys(WORKING, "ok")
         assert "all ready Pods of default/lost, default/lost2 are on" in text
         text += text_of(await explain(cluster, key("lost")))
         assert ("firewall" in text, "targetPort" in text) == (False, False)

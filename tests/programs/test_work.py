@@ -13,6 +13,7 @@ from tests.programs.objects import (
     NO_GOSSIP,
     SLOW_FAILOVER,
     condition,
+    flags,
 )
 from tests.programs.places import answering, observe
 from tests.support.announcing import match
@@ -67,8 +68,9 @@ def fill(cluster, *, nodes, services, policy="Cluster", homes=("n1",)):
 
 
 @asynccontextmanager
-async def running(*, has_gossip=True, has_controller=True, **objects):
-    async with bare(("n1", "n2"), SLOW_FAILOVER if has_gossip else NO_GOSSIP) as cluster:
+async def running(*, has_gossip=True, has_controller=True, heeds_cordons=None, **objects):
+    cordons = flags("speaker", cordon_is_maintenance=heeds_cordons)
+    async with bare(("n1", "n2"), SLOW_FAILOVER if has_gossip else NO_GOSSIP, cordons) as cluster:
         fill(cluster, **objects)
         if has_controller:
             cluster.start("c1")
@@ -111,7 +113,9 @@ IRRELEVANT = {
 @pytest.mark.parametrize("has_gossip", [True, False])
 @pytest.mark.parametrize("change", IRRELEVANT)
 def test_irrelevant_change_repeats_nothing(change, has_gossip):
-    assert repeated(work_of(IRRELEVANT[change], has_gossip=has_gossip)) == {}
+    heeds_cordons = False if change == "cordon" else None
+    work = work_of(IRRELEVANT[change], has_gossip=has_gossip, heeds_cordons=heeds_cordons)
+    assert repeated(work) == {}
 
 
 def test_endpoints_of_a_headless_service_never_reach_the_speaker():

@@ -121,7 +121,8 @@ class DeadPods:
         members, echoes = self._members, self._liveness.echoes
         unmet = members.discovery.nodes.values() if self._now() < self._unmet_until else ()
         known = members.names.union(members.former, unmet) if self._is_on else frozenset()
-        watched = frozenset(self._pods.nodes & known)
+        lingering = self._dead if self._avoided_until else frozenset()
+        watched = lingering.union(self._pods.nodes & known)
         self._failover.machine.nodes.watch_slowly(watched)
         # a successor pings the owner already, and needs the rules as soon as it has taken over
         needed = [

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from tests.support import lab_strays
 from tests.support.api_server import Kind, wanted_kind
-from tests.support.cluster import advertisement, pool, wait_until
+from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import lab_options
 from tests.support.lab_router import HAS_ROUTER, ROUTER, RoutedCluster, web
 from tests.support.routing import bgp_ad, peer_object
@@ -70,6 +70,19 @@ table netdev guard { chain n3 { type filter hook ingress device p-n3 priority 0
   ip6 saddr { fd00:99::1, fd00:100::/64 } tcp flags & syn == 0 drop
 }
 }
+"""
+
+NEW_FLOWS = """
+import socket, sys
+for ip in sys.argv[1:] * 45:
+    flow = socket.socket(socket.getaddrinfo(ip, 53)[0][0], socket.SOCK_DGRAM)
+    flow.settimeout(0.5)
+    flow.connect((ip, 53))
+    flow.send(b"?")
+    try:
+        print(flow.recv(999))
+    except TimeoutError:
+        pass
 """
 
 SECOND_SEGMENT = """
@@ -428,6 +441,16 @@ def test_new_connections_avoid_the_pods_of_a_dead_node(cluster):
 
     cluster.move_to("n1")
     with ExitStack() as healing:
+        flows = ("192.168.100.53", "fd00:100::53")
+        ports = [{"port": 53, "targetPort": 8080, "protocol": "UDP"}]
+        spec = {"ports": ports, "selector": {"app": "web"}, "ipFamilyPolicy": "RequireDualStack"}
+        cluster.apply(
+            pool("near", f"{flows[0]}/32", f"{flows[1]}/128"),
+            service("flows", annotations={"metallb.io/address-pool": "near"}, **spec),
+        )
+        healing.callback(cluster.kubectl, "delete", "service", "flows")
+        for ip in flows:
+            wait_until("n1 has it", lambda ip=ip: cluster.nodes_answering(ip) == {"n1"})
         cluster.lab.fault("black-hole", "n3")
         healing.callback(cluster.lab.heal, "black-hole", "n3")
         wait_until("n1 steers", steers)
@@ -444,6 +467,8 @@ def test_new_connections_avoid_the_pods_of_a_dead_node(cluster):
         assert len(re.findall(r"web-n[12]", answers)) == len(urls)
         # If the packets were only dropped, a third would wait a second for their retransmission.
         assert len(re.findall(r" took [1-9]", answers)) < len(urls) / 6
+        answers = cluster.on("client", sys.executable, "-ISc", NEW_FLOWS, *flows)
+        assert len(re.findall(r"web-n[12]", answers)) > 90 * 5 / 6
         counted = r"ferrolb_connections_redirected_total [1-9]"
         wait_until("n1 has counted them", lambda: re.search(counted, cluster.metrics("n1")))
     wait_until("n1 steers no more", lambda: "ferrolb-o" not in cluster.on("n1", "ip", "link"))

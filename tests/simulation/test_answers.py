@@ -32,6 +32,8 @@ WEEKS = {
     "app b bgp Local 10.7.0.65 n1; day; at 0 update n1 for 6; at 3 maintenance n1 for 12",
     "probes through a node that has just died": "week production n1 n2 n3 favourite=n3; "
     "app a l2 Local 10.0.0.16 n1 n2 n3; app b bgp Cluster 10.7.0.98 n2 n3; day; at 0 off n1 for 8",
+    "probes through a node that has just returned": "week operator-metal n1 n2 n3; "
+    "app a l2 Pair 10.0.0.112 n1 n3; app b bgp Local 10.7.0.92 n1 n2 n3; day; at 1 cut n3 for 20",
     "an owner without the API server": "week production n1 n2 n3; "
     "app c l2 Local 10.1.0.96 n1 n2 n3; day; at 0 patch all for 6; at 14 api n3 for 20",
     "a reporter that reboots": "week defaults n1 n2; app a l2 Local 10.0.0.112 n1 n2 pre-stop=3; "

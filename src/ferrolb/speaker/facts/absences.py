@@ -59,6 +59,9 @@ class Absences:
         self.unreached: tuple[UnreachedFacts, ...] = ()
         self.trusts_probes = True
         """Whether this speaker's pings and probes say something about other nodes."""
+        self.lost_at: dict[NodeName, float] = {}
+        """When each lately lost node was last so. That may be why probes through it have failed."""
+        self._lost: Set[NodeName] = frozenset()
         self._missed: FirstSeen[NodeName, tuple[float, datetime]] = FirstSeen()
         self._silent: Set[NodeName] = frozenset()
         self._was_cut_off = False
@@ -68,6 +71,8 @@ class Absences:
     def observe(self, seen: Contacts, *, now: float, wall: datetime) -> None:
         """Update `unreached` and `trusts_probes`."""
         lost = {*seen.silent, *seen.dead, *(self._silent & seen.missing)}
+        recent = {name: at for name, at in self.lost_at.items() if now < at + RECONNECTED_S}
+        self.lost_at, self._lost = recent | dict.fromkeys(lost | self._lost, now), lost
         is_alone = bool(lost) and seen.members <= lost
         is_cut_off = is_alone or not seen.has_api
         if seen.was_paused or (self._was_cut_off and not (is_alone and seen.has_api)):

@@ -80,10 +80,10 @@ def await_owner(witness: Witness, ip: IPAddress) -> str:
     raise DemoError(f"no node alone answers for {ip} within {_DEADLINE_S:.0f} s")
 
 
-def show_traffic(lab: Lab, judge: Judge, say: Say) -> None:
+def show_traffic(lab: Lab, judge: Judge, say: Say, *, is_short: bool = False) -> None:
     """Reach the pods through the addresses."""
     say("\n== Traffic, from a client on the segment\n")
-    for service, address in REACHABLE:
+    for service, address in REACHABLE[:1] if is_short else REACHABLE:
         owner = await_owner(judge.witness, ip_address(address))
         _show_curl(lab, address, f"{service}, announced by {owner}", say)
 
@@ -134,7 +134,7 @@ def show_failover(lab: Lab, judge: Judge, say: Say) -> None:
         answering = await_owner(judge.witness, ip)
         say(f"{address} {'stays with' if answering == owner else 'has moved to'} {answering}.\n")
         _show_curl(lab, address, "a client that has to ask for the address again", say)
-        say(f"\n== The speaker of {owner} is started again\n")
+        say(f"The speaker of {owner} is started again:\n")
         _show_return(lab, judge, owner, ("kill",), say)
     with counting_broken(lab, address, say):
         say(f"\n== {owner} dies: it loses cable and power\n")
@@ -159,9 +159,9 @@ def show_maintenance(up: Cluster, lab: Lab, judge: Judge, say: Say) -> None:
             former, since = await_owner(judge.witness, ip), time.monotonic()
             judge.expect(ip)  # a request that crosses the handover may get both nodes' answers
             say(f"$ kubectl annotate node {owner} {change}\n")
-            say(up.kubectl("annotate", "node", owner, change))
+            up.kubectl("annotate", "node", owner, change)
             successor, _ = _await_successor(judge.witness, ip, former, since=since)
-            say(f"{address} has moved to {successor}.\n\n")
+            say(f"{address} has moved to {successor}.\n")
             time.sleep(_MOVED_S)
 
 
@@ -208,7 +208,7 @@ def _judge(judge: Judge, say: Say) -> None:
         lines = [f"{violation.invariant} {violation.ip}: {violation.text}" for violation in found]
         lines.append(f"logs and frames are kept in {judge.keep_records(found)}")
         raise DemoError("the wire showed what must not be:\n  " + "\n  ".join(lines))
-    say("\nOn the wire no address was ever answered by two nodes past the bound, nor left alone.\n")
+    say("On the wire no address was ever answered by two nodes past the bound, nor left alone.\n")
 
 
 def _await_successor(

@@ -72,11 +72,10 @@ def run_demo(options: LabOptions, *, keep: bool, say: Say, is_short: bool = Fals
             (_sum_up if is_short else _show)(up, step, heading=f"{number}. {step.title}", say=say)
         if not is_short:
             _show_all(up, say)
-        say(f"\nEvery Service got what it must, in {time.monotonic() - began:.1f} s.\n")
+        say(f"Every Service got what it must, in {time.monotonic() - began:.1f} s.\n")
         if up.lab is not None and up.judge is not None:
-            show_traffic(up.lab, up.judge, say)
-            if not is_short:
-                say("\n" + up.ferrolb("get services"))
+            show_traffic(up.lab, up.judge, say, is_short=is_short)
+            say("\n" + up.ferrolb("get services"))
             show_maintenance(up, up.lab, up.judge, say)
             show_failover(up.lab, up.judge, say)
         if keep:

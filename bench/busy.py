@@ -16,6 +16,7 @@ from bench.labs import PHYSICAL, VIRTUAL
 from bench.pod_links import pod_links
 from bench.three_nodes import NODES, POD_S, SURVIVORS, ThreeNodes, three_nodes
 from bench.trial import Trial
+from ferrolb.sandbox.lab import ProxyKind
 
 MANY: Final = (1, 200, 1_000)
 """How many addresses move in the case `many`."""
@@ -34,8 +35,11 @@ _LINKS_S: Final = 15.0
 
 
 def measure_death(trial: Trial) -> None:
-    """Record failovers with the defaults, and the largest also under a quota."""
-    with three_nodes(trial) as cluster:
+    """Record failovers with the defaults, and the largest also under a quota.
+
+    The nodes have a service proxy, since the defaults depend on it.
+    """
+    with three_nodes(trial, proxy=ProxyKind.OWN) as cluster:
         for count, _ in product(DEATH, range(trial.sizes.repeats)):
             moving = min(count, trial.sizes.services)
             cluster.grow(moving, staying=min(moving, _STAYING))

@@ -193,12 +193,14 @@ class ThreeNodes:
 
 
 @contextmanager
-def three_nodes(trial: Trial, *flags: str, is_dual_stack: bool = False) -> Iterator[ThreeNodes]:
+def three_nodes(
+    trial: Trial, *flags: str, is_dual_stack: bool = False, proxy: ProxyKind = ProxyKind.NONE
+) -> Iterator[ThreeNodes]:
     """Run the lab until the block ends. The flags are for FerroLB's speakers."""
     options = LabOptions(
         name="busy",
         root=trial.folder,
-        kube_proxy=ProxyKind.NONE,
+        kube_proxy=proxy,
         service_networks=(*DEFAULT_SERVICE_NETWORKS, POOL_RANGE, _IPV6_RANGE),
         speaker_arguments=flags,
     )

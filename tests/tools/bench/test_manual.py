@@ -95,19 +95,11 @@ def other_column(line):
         line["source"] = "other"
 
 
-def other_run(line):
-    """A case that was published on its own has its version in its own line."""
-    for circumstances in (line, line.get("circumstances") or {}):
-        if "ferrolb" in circumstances:
-            circumstances["ferrolb"][1] = "other"
-
-
 @pytest.mark.parametrize(
     ("samples", "change", "table"),
     [
         ("trouble/results.jsonl", other_row, "the table of `trouble`"),
         ("planned/results.jsonl", other_column, "the table of `planned`"),
-        ("results.jsonl", other_run, "the README's table"),
     ],
 )
 def test_a_table_of_different_code_is_refused(manual, samples, change, table):

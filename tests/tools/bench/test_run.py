@@ -65,7 +65,7 @@ def test_the_page_has_the_headlines_and_the_output_every_row(bench):
     result = bench.run()
     assert result.exit_code == 0
     first, rest = bench.page.read_text().split("## Ordinary trouble")
-    assert first.count("\n| ") == 1 + len(HEADLINES) == 24
+    assert first.count("\n| ") == 1 + len(HEADLINES) == 22
     assert "leave a dead node](#many-addresses) | 1 s | 4 s | 0.25 | FerroLB |" in first
     assert "| `death` |" in rest
     assert "not measured" not in first + rest

@@ -5,6 +5,7 @@
 | `input` | hands the tunnel's datagrams from the gossip's port to the interface |
 | `gate` | admits from the tunnel only what belongs to an open connection; sends replies on |
 | `bounce` | sends probes back |
+| `marking`, `unmarking` | let IPv6 packets from the tunnel pass firewalld's reverse path filter |
 | `prerouting` | passes on the packets of unknown connections |
 | `output`, `postrouting` | send this node's replies to the node that announces the address |
 
@@ -24,7 +25,14 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ferrolb.decisions.connections import LEASE_S
 from ferrolb.platform.net import nftables as nft
 from ferrolb.platform.net.nftables import Base, Family, Header, Hook, Is, Meta
-from ferrolb.platform.net.tunnel import PROBE_PROTOCOL, TUNNEL, TUNNEL_PORT, UNDERLAY, vxlan_header
+from ferrolb.platform.net.tunnel import (
+    PROBE_PROTOCOL,
+    REVERSE_RULE,
+    TUNNEL,
+    TUNNEL_PORT,
+    UNDERLAY,
+    vxlan_header,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -40,6 +48,8 @@ _PRIORITY: Final = -140
 
 _LATE_PRIORITY: Final = 300
 """After NAT and the firewalls, so that probes meet their reverse path filters too."""
+
+_AROUND_FIREWALLD: Final = {"marking": 9, "unmarking": 11}
 
 _LOOPBACK: Final = {4: ip_address("127.0.0.1"), 6: ip_address("::1")}
 _TCP_LOOSE: Final = Path("/proc/sys/net/netfilter/nf_conntrack_tcp_loose")
@@ -84,6 +94,8 @@ class PassingTable(NamedTuple):
         chains.add_requests()
         chains.add_probes()
         chains.add_input()
+        if self.version == REVERSE_RULE.version:
+            chains.add_marks()
         chains.add_gate(chains.add_replies())
 
 
@@ -131,6 +143,11 @@ class _Chains:
         self._table.chain("probe", [*self._sends("probe", senders, self._to), nft.drop()])
         rule = self._is_from_node + self._is_probe + nft.goto("probe")
         self._table.chain("bounce", [rule], base=Base("filter", Hook.PREROUTING, _LATE_PRIORITY))
+
+    def add_marks(self) -> None:
+        flip = self._is_from_node + nft.set_packet_mark(REVERSE_RULE.mark, 0)
+        for name, priority in _AROUND_FIREWALLD.items():
+            self._table.chain(name, [flip], base=Base("filter", Hook.PREROUTING, priority))
 
     def add_input(self) -> None:
         own = self._passing.own

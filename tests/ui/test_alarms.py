@@ -98,6 +98,7 @@ def test_a_cut_cable_is_named_and_its_repair_blames_no_other_node(status, cluste
         expect(status.locator("h1")).to_contain_text("n1", timeout=5000)
         expect(status.locator("h1 .icon")).to_have_class("icon error")
         expect(status.locator("h1")).to_contain_text("n1 has lost the link")
+        expect(status.locator("#states dd").first).to_have_text("30 announced")  # it has the move
         during_failover = recorded(status)
         record(status)
         time.sleep(amount(0, long=20))

@@ -121,12 +121,12 @@ def upgrades(folder, *, is_planned=True, **options):
             assert not any(upgrading.judge.lost_questions(ip, began) for ip in (LOCAL, CLUSTER))
 
 
-def test_one_node_answers_through_an_upgrade_the_new_flag_and_a_rollback(tmp_path):
+def test_one_node_answers_through_an_upgrade_the_new_default_and_a_rollback(tmp_path):
     with upgrades(tmp_path) as lab:
         lab.cluster.kubectl("cordon", "n1")
-        lab.roll_out(OURS, owners={LOCAL: "n1", CLUSTER: "n1"})
+        lab.roll_out(f"{OURS} --cordon-is-maintenance=false", owners={LOCAL: "n1", CLUSTER: "n1"})
         # a speaker that stops on a cordoned node hands over, and a cordon ranks that node lower
-        lab.roll_out(f"{OURS} --cordon-is-maintenance", owners={CLUSTER: "n2"})
+        lab.roll_out(OURS, owners={LOCAL: "n2", CLUSTER: "n2"})
         lab.roll_out(lab.older, owners={LOCAL: "n1", CLUSTER: "n1"})
 
 

@@ -510,6 +510,7 @@ def test_connections_survive_between_nodes_that_gossip_by_ipv6(cluster):
 
 
 def test_a_speaker_without_the_capability_says_so_and_announces(cluster):
+    earlier = len(cluster.lab.log("speaker-n1"))
     (cluster.folder / "powerless-n3").touch()
     cluster.restart("n3")
     cluster.move_to("n3")
@@ -520,4 +521,5 @@ def test_a_speaker_without_the_capability_says_so_and_announces(cluster):
     cluster.restart("n3")
     wait_until("n3 says why", lambda: "NET_ADMIN" in cluster.facts("n3").obstacle)
     assert len(re.findall(r'"warn".*NET_ADMIN', cluster.lab.log("speaker-n3"))) == 1
-    assert cluster.lab.log("speaker-n1").count("their speakers do not keep connections") == 1
+    told = cluster.lab.log("speaker-n1")[earlier:]
+    assert told.count("their speakers do not keep connections") == 1

@@ -99,6 +99,7 @@ def restart(site, node):
 
 def test_the_recipe_leaves_main_table_and_sysctls_alone(plain):
     settings = "ip route; ip -6 route; sysctl net.ipv4.conf"
+    wait_until("the tunnel is up", lambda: "mtu lock" in plain.on("n1", "ip -6 route"))
     before = plain.on("n1", settings)
     assert not plain.rules("n1")
     instead = {"ferrolb explain": f"{sys.executable} -m ferrolb explain"}

@@ -92,7 +92,7 @@ def a_suspected_speaker_is_a_dead_node(patch):
 
 
 def a_few_misses_are_a_death(patch):
-    def judge(_monitor, _node, watched):
+    def judge(_monitor, _node, watched, **_):
         return Reachability(3 * (watched.misses >= 10))
 
     patch.setattr(EchoMonitor, "_judge", judge)

@@ -18,6 +18,8 @@ from ferrolb.sandbox.lab.status import ProgramStatus
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 
+    from ferrolb.sandbox.lab.supervising.spares import Spare
+
 STOP_S: Final = 3.0
 """Seconds for a program to end after SIGTERM before it is killed; each promises two."""
 
@@ -40,10 +42,11 @@ class Program:
         environment: Mapping[str, str] | None = None,
     ) -> None:
         self.name = name
-        self._argv = exec_argv(host, argv) if host else [*argv]
+        self._argv = [*argv]
+        self._host = host
         self._log = log
         self._environment = {**os.environ, **(environment or {})}
-        self._process: asyncio.subprocess.Process | None = None
+        self._process: asyncio.subprocess.Process | Spare | None = None
         self._exit_status: int | None = None
         self._frozen: list[int] = []
         self._is_wanted = False
@@ -75,19 +78,27 @@ class Program:
             log=str(self._log),
         )
 
-    async def start(self) -> None:
-        """Start it, unless it runs."""
+    async def start(self, spares: list[Spare] | None = None) -> None:
+        """Start it, unless it runs. A `ferrolb` program takes one of the spares, if any is left."""
         if self.is_running:
             return
         self.thaw()  # what it left behind if it was killed by others
+        ours = ferrolb_argv()
         with self._log.open("ab") as sink:
-            self._process = await asyncio.create_subprocess_exec(
-                *self._argv,
-                env=self._environment,
-                stdin=asyncio.subprocess.DEVNULL,
-                stdout=sink,
-                stderr=asyncio.subprocess.STDOUT,
-            )
+            if spares and self._argv[: len(ours)] == ours:
+                self._process = spare = spares.pop()
+                arguments = self._argv[len(ours) :]
+                spare.become(
+                    arguments, host=self._host, log=self._log, environment=self._environment
+                )
+            else:
+                self._process = await asyncio.create_subprocess_exec(
+                    *(exec_argv(self._host, self._argv) if self._host else self._argv),
+                    env=self._environment,
+                    stdin=asyncio.subprocess.DEVNULL,
+                    stdout=sink,
+                    stderr=asyncio.subprocess.STDOUT,
+                )
         self._is_wanted = True
         self._starts += 1
 
@@ -155,7 +166,7 @@ class Program:
             async with asyncio.timeout(STOP_S):
                 await process.wait()
         except TimeoutError:
-            process.kill()
+            process.send_signal(signal.SIGKILL)
             await process.wait()
 
     def _signal(self, number: signal.Signals) -> None:

@@ -35,6 +35,7 @@ from ferrolb.sandbox.lab.supervising.faults import Faults
 from ferrolb.sandbox.lab.supervising.programs import Program, Reaper
 from ferrolb.sandbox.lab.supervising.progress import ProgressLog
 from ferrolb.sandbox.lab.supervising.requests import Cluster, Requests
+from ferrolb.sandbox.lab.supervising.spares import Spare, fork_spares
 from ferrolb.sandbox.lab.workloads.cluster import ClusterKeeper
 from ferrolb.sandbox.lab.workloads.kube_proxy import await_serving, prepare_nodes, program_name
 from ferrolb.sandbox.lab.workloads.population import populate
@@ -67,7 +68,9 @@ def supervise(options: LabOptions, folder: Path) -> int:
     except LabError as error:
         sys.stdout.write(f"{error}\n")
         return 1
-    return asyncio.run(_Supervisor(options, folder).run())
+    # for the server, the controller and the speakers; on real nodes, the last two are Pods
+    spares = [] if options.kubelet is KubeletKind.REAL else fork_spares(2 + options.nodes)
+    return asyncio.run(_Supervisor(options, folder, spares).run())
 
 
 async def _is_ready_at(port: int) -> bool:
@@ -78,8 +81,9 @@ async def _is_ready_at(port: int) -> bool:
 class _Supervisor:
     """Builds the lab step by step, reports progress, and waits for the end."""
 
-    def __init__(self, options: LabOptions, folder: Path) -> None:
+    def __init__(self, options: LabOptions, folder: Path, spares: list[Spare]) -> None:
         self._options = options
+        self._spares = spares
         self._folder = folder
         self._commands = Commands(options, folder)
         is_real = options.kubelet is KubeletKind.REAL
@@ -257,7 +261,7 @@ class _Supervisor:
     ) -> None:
         log = self._folder / f"{name}.log"
         self._programs[name] = Program(name, argv, log, host=host, environment=environment)
-        await self._programs[name].start()
+        await self._programs[name].start(self._spares)
 
     async def _serve(self, cluster: Cluster, *, server: str) -> None:
         """Report the lab as ready, and answer requests until cancelled."""

@@ -144,17 +144,19 @@ def test_week_leaves_no_global_state():
     assert state() == before
 
 
-def test_week_is_the_same_in_another_process(capsys):
-    harmful = (week.story for week in WEEKS if week.harm.unserved_s)
-    story = min(harmful, key=lambda one: len(str(one)))
-    code = f"from tests.support.weeks import *; show(parse_story('{story}'))"
-    other = subprocess.run(
-        [sys.executable, "-c", code],
-        cwd=Path(__file__).parents[2],
-        env=os.environ | {"PYTHONHASHSEED": "7"},
-        capture_output=True,
-        text=True,
-        check=True,
+def test_week_is_the_same_with_another_order_of_sets():
+    story = (
+        "week production n1 n2 n3; app a l2 Local 10.0.0.34 n1 n2 n3; "
+        "app c bgp Local 10.7.0.92 n2 n3; day; at 0 maintenance n3 for 4; at 1 switch all for 2"
     )
-    show(story)
-    assert capsys.readouterr().out == other.stdout
+    code = f"from tests.support.weeks import *; show(parse_story('{story}'), log_level='debug')"
+    first, second = (
+        subprocess.check_output(
+            [sys.executable, "-c", code],
+            cwd=Path(__file__).parents[2],
+            env=os.environ | {"PYTHONHASHSEED": seed},
+            text=True,
+        )
+        for seed in ("1", "3")
+    )
+    assert first == second

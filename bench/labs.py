@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import Final
 
-from bench.programs import BenchError, metallb_program
+from bench.programs import BenchError, metallb_program, speaker_python
 from bench.trial import Trial
 from ferrolb.sandbox.lab import Lab, LabOptions, Stage
 from ferrolb.sandbox.lab.network.topology import INTERFACE, SEGMENT
@@ -58,6 +58,8 @@ def lab_of(options: LabOptions, *, is_metallb: bool) -> Iterator[Lab]:
     if is_metallb:
         command = (str(metallb_program("speaker")),)
         options = replace(options, speaker_command=command, speaker_arguments=())
+    else:
+        options = replace(options, speaker_command=(speaker_python(), "-m", "ferrolb", "speaker"))
     with running_lab(options) as lab:
         for node in lab.status().nodes:
             lab.exec(node.name, _ADD_PROBER.split())

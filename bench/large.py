@@ -9,7 +9,6 @@ includes the overhead of TLS and TCP.
 import asyncio
 import json
 import shlex
-import sys
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
@@ -28,7 +27,7 @@ from bench.objects import (
     service_name,
     service_object,
 )
-from bench.programs import BenchError, has_metallb, metallb_speaker
+from bench.programs import BenchError, has_metallb, metallb_speaker, speaker_python
 from bench.trial import Product, Trial
 from bench.usage import Usage, usage_of
 from ferrolb.model import JsonObject, NodeName
@@ -83,7 +82,7 @@ async def measure_restarts(trial: Trial) -> None:
 @asynccontextmanager
 async def _cluster(trial: Trial, nodes: int) -> AsyncIterator[_Cluster]:
     theirs = metallb_speaker()
-    ours = shlex.join([sys.executable, "-m", "ferrolb", "speaker"])
+    ours = shlex.join([speaker_python(), "-m", "ferrolb", "speaker"])
     other = shlex.quote(str(theirs)) if theirs else ours
     choice = f'[ "$METALLB_NODE_NAME" = {_OURS} ] && exec {ours} "$@"; exec {other} "$@"'
     options = LabOptions(

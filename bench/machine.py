@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Self
 
-from bench.programs import ROOT
+from bench.programs import ROOT, speaker_python
 from ferrolb.sandbox.envtest import EnvtestError, find_binaries
 
 _TICKS_PER_S = os.sysconf("SC_CLK_TCK")
@@ -30,7 +30,11 @@ def machine() -> dict[str, str | int | float]:
 def python() -> str:
     """Return the interpreter's version and origin: builds differ much in speed."""
     origin = "the system's" if sys.base_prefix == "/usr" else "a separately installed"
-    return f"{origin} Python {platform.python_version()}"
+    ours = f"{origin} Python {platform.python_version()}"
+    if speaker_python() == sys.executable:
+        return ours
+    theirs = subprocess.check_output([speaker_python(), "--version"], text=True).strip()
+    return f"{ours} (speakers: {theirs})"
 
 
 def kubernetes() -> str:

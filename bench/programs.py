@@ -130,6 +130,11 @@ def _cost_of(pid: int) -> Cost:
     return Cost(cpu_s=(user + system) / _TICKS_PER_S, peak_rss_mb=peak_kib * 1024 / 1e6)
 
 
+def speaker_python() -> str:
+    """Return the interpreter of a lab's speakers; `make bench` names one like the image's."""
+    return os.environ.get("FERROLB_SPEAKER_PYTHON", sys.executable)
+
+
 def has_metallb() -> bool:
     """Return whether MetalLB is to be measured too."""
     return bool(os.environ.get("FERROLB_METALLB_DIR"))

@@ -1,8 +1,6 @@
 """The case `rest`: the speakers of a small cluster while nothing happens.
 
-A script imitates the kubelet and kube-proxy on their ports, but sends no health probes. The
-speakers use a few MB more than in Pods, because libraries load `rich` and `h2` from the development
-environment.
+A script imitates the kubelet and kube-proxy on their ports, but sends no health probes.
 """
 
 import asyncio

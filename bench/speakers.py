@@ -23,7 +23,7 @@ from typing import Final
 from bench import sleeper
 from bench.bgp import create_service
 from bench.cluster import at_once
-from bench.counts import count_writes
+from bench.counts import await_last_write, read_statuses
 from bench.labs import NO_GRACE, lab_of, record_breaches
 from bench.objects import POOL_RANGE, address_text, pool_object
 from bench.programs import BenchError
@@ -34,9 +34,7 @@ from ferrolb.platform.kube import (
     IP_ADDRESS_POOLS,
     L2_ADVERTISEMENTS,
     SERVICE_L2_STATUSES,
-    ApiClient,
     connect,
-    parse_object,
 )
 from ferrolb.platform.runtime import DEFAULT_NAMESPACE
 from ferrolb.sandbox.lab import (
@@ -51,11 +49,8 @@ from ferrolb.sandbox.lab.measuring.scenery import IPV4, IPV6
 _ADVERTISEMENT: Final = "measured"
 """The one that a lab's stage has made."""
 _DEADLINE_S: Final = 300.0
-"""For all addresses to be claimed, or all writes to be made."""
-_QUIET_S: Final = 3.0
-"""Without a write for so long, speakers have reported everything."""
+"""For all addresses to be claimed."""
 _POLL_S: Final = 1.0
-"""A real server needs a tenth of a second to show its counters."""
 _RARE_PROBE_S: Final = 0.1
 """Between the lab's questions while CPU time is measured: answering them counts too."""
 _POLL_PER_CLAIM_S: Final = 0.002
@@ -196,16 +191,7 @@ class _Speakers:
 
     def _quiet(self) -> int:
         """Wait until nothing has been written for a while; return the number of writes."""
-        seen, since = -1, time.monotonic()
-        deadline = since + _DEADLINE_S
-        while time.monotonic() < since + _QUIET_S:
-            if time.monotonic() > deadline:
-                raise BenchError(f"writes still come after {_DEADLINE_S:.0f} s")
-            writes = asyncio.run(_writes(self._lab.kubeconfig))
-            if writes != seen:
-                seen, since = writes, time.monotonic()
-            time.sleep(_POLL_S)
-        return seen
+        return asyncio.run(await_last_write(self._lab.kubeconfig))
 
     def _usages(self, *, but: str = "") -> Mapping[NodeName, Usage]:
         return {
@@ -235,21 +221,4 @@ async def _delete_statuses(kubeconfig: Path) -> None:
         await client.delete(SERVICE_L2_STATUSES.path(DEFAULT_NAMESPACE, name))
 
     async with connect(kubeconfig) as client:
-        names = await _status_names(client)
-        await at_once(names, delete)
-
-
-async def _status_names(client: ApiClient) -> list[str]:
-    found = parse_object(await client.list_page(SERVICE_L2_STATUSES.path(DEFAULT_NAMESPACE)))
-    items = found["items"]
-    names = []
-    for one in items if isinstance(items, list) else []:
-        metadata = one.get("metadata") if isinstance(one, dict) else None
-        if isinstance(metadata, dict):
-            names.append(str(metadata["name"]))
-    return names
-
-
-async def _writes(kubeconfig: Path) -> int:
-    async with connect(kubeconfig) as client:
-        return await count_writes(client)
+        await at_once(await read_statuses(kubeconfig), delete)

@@ -3,7 +3,7 @@
 import asyncio
 import itertools
 import time
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from ipaddress import IPv6Network, ip_address
@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 from bench.bgp import create_service
 from bench.cluster import at_once
+from bench.counts import await_last_write, read_statuses
 from bench.labs import lab_of
 from bench.objects import POOL_RANGE, address_text, advertisement_object, pool_object, service_name
 from bench.pod_links import PodLinks
@@ -32,12 +33,10 @@ POD_S: Final = 2.0
 
 _IPV6_RANGE: Final = IPv6Network("2001:db8:18::/112")
 _DEATH: Final = ("port-down", "kill")
-_DEADLINE_S: Final = 180.0
+_DEADLINE_S: Final = 300.0
 _POLL_S: Final = 1.0
 _REPEATS_S: Final = 5.0
 """Both products repeat an announcement for so long."""
-_RESTING: Final = 0.05
-"""A speaker that uses less of a core has reported everything."""
 
 
 class Death(NamedTuple):
@@ -88,10 +87,10 @@ class ThreeNodes:
                 moves = self.moves(died_at)
                 if moves.keys() >= lost.keys():
                     break
-        self._await_rest(SURVIVORS)
+        self._await_reports(SURVIVORS)
         used = (self.cpu_s(node) - then for node, then in zip(SURVIVORS, before, strict=True))
         death = Death(max(moves[ip] for ip in lost) - died_at, max(used))
-        self.needless_moves[millicores] += self._count_needless_moves(died_at)
+        self.needless_moves[millicores] += len(self.moves(died_at).keys() - lost.keys())
         return death
 
     def revive(self) -> None:
@@ -144,31 +143,22 @@ class ThreeNodes:
     def _of_victim(self) -> dict[IPAddress, NodeName]:
         return {ip: node for ip, node in self._homes.items() if node == _VICTIM}
 
-    def _count_needless_moves(self, since: float) -> int:
-        """Return how many addresses two survivors have had."""
-        nodes = defaultdict(set, {ip: {home} for ip, home in self._homes.items()})
-        for claim in self._witness.claims(since):
-            if claim.kind.is_claim:
-                nodes[claim.ip].add(claim.node)
-        return sum(len(owners - {_VICTIM}) > 1 for owners in nodes.values())
-
     def _settle(self, homes: Mapping[IPAddress, NodeName], since: float) -> None:
         for _ in _polls("addresses are not on their elected nodes"):
             claims = self._witness.claims(since)
             if {(each.ip, each.node) for each in claims if each.kind.is_claim} >= homes.items():
                 break
         time.sleep(_REPEATS_S - _POLL_S)
-        self._await_rest(NODES)
+        self._await_reports(NODES)
 
-    def _await_rest(self, nodes: Collection[NodeName]) -> None:
-        """Wait for two quiet polls in a row, since a speaker holds its reports back for one."""
-        before, quiet_polls = sum(map(self.cpu_s, nodes)), 0
-        for _ in _polls("the speakers do not come to rest"):
-            used = sum(map(self.cpu_s, nodes))
-            is_quiet = used - before < len(nodes) * _RESTING * _POLL_S
-            before, quiet_polls = used, quiet_polls + 1 if is_quiet else 0
-            if quiet_polls == 2:
-                return
+    def _await_reports(self, nodes: Collection[NodeName]) -> None:
+        """Wait until each Service has a status object on these nodes, and all events are out."""
+        services = sum(ip.version == 4 for ip in self._homes)
+        for _ in _polls("status objects are missing"):
+            statuses = asyncio.run(read_statuses(self.lab.kubeconfig))
+            if sum(node in nodes for node in statuses.values()) == services:
+                break
+        asyncio.run(await_last_write(self.lab.kubeconfig))
 
     def _addresses(self, number: int) -> tuple[IPAddress, ...]:
         ipv4 = _address(number)
@@ -200,6 +190,7 @@ def three_nodes(
     options = LabOptions(
         name="busy",
         root=trial.folder,
+        api=trial.sizes.server.kind,
         kube_proxy=proxy,
         service_networks=(*DEFAULT_SERVICE_NETWORKS, POOL_RANGE, _IPV6_RANGE),
         speaker_arguments=flags,

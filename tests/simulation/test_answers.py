@@ -55,6 +55,11 @@ def test_death_during_an_outage_of_the_api_server_is_reported():
     assert answers.faults_of(parse_story(week + "at 0 api all for 25; at 12 off n2 for 30")) == {}
 
 
+def test_dead_node_stays_reported_when_the_only_other_one_boots():
+    week = "week virtual n1 n2 n3; app c l2 Cluster 10.0.0.45 n2 n3; day; "
+    assert answers.faults_of(parse_story(week + "at 2 off n3 for 45; at 7 off n2 for 20")) == {}
+
+
 @pytest.mark.parametrize("seed", range(amount(1, long=100)))
 def test_generated_week_passes(seed):
     assert answers.faults_of(answers.story_at(seed)) == {}

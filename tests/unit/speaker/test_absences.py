@@ -54,6 +54,14 @@ def test_what_a_node_has_seen_while_cut_off_is_forgotten():
     )
 
 
+def test_a_dead_node_stays_reported_when_another_dead_one_starts_again():
+    absences = Absences()
+    for now in (0, 20):
+        report(absences, now, ALONE)
+    one_booted = replace(ALONE, members={"n2"}, missing={"n3"}, dead={"n3"}, last_start_at=21)
+    assert report(absences, 22, one_booted) == {"n3": True}
+
+
 def test_nothing_waits_for_the_api_server_to_return():
     absences = Absences()
     for now in (0, 20):

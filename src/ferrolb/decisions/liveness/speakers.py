@@ -106,6 +106,8 @@ class Speakers:
         """Until when a failback waits for a speaker that starts, lacks the API, or is unmet."""
         self.last_return_at = -inf
         """When some node that was in doubt has last begun to answer echoes again."""
+        self.last_start_at = -inf
+        """When a speaker was last seen to be starting."""
         self._unmet: frozenset[NodeName] = frozenset()
         self._ended_at: dict[NodeName, float] = {}  # of those that the gossip lists as running
         self._kubelet_open_at: dict[NodeName, float] = {}
@@ -142,6 +144,7 @@ class Speakers:
             self._absences[name] = _Absence(since=now, heard_at=now, ended_at=ended_at)
         for name in self.present - self.running:
             self._note_exit(name, ended_at=_LONG_AGO, now=now)  # a new process is starting
+            self.last_start_at = now
         self._review_absences(owners, now)
 
     def on_unmet(self, names: Iterable[NodeName], *, now: float) -> None:

@@ -48,6 +48,8 @@ class Contacts:
     """Missing nodes that answer neither a ping nor at a TCP port."""
     has_api: bool
     has_all_links: bool
+    last_start_at: float = -inf
+    """When a speaker was last seen to be starting."""
     was_paused: bool = False
     """Whether this speaker has just woken from a pause, so that all of the above may be old."""
 
@@ -75,7 +77,9 @@ class Absences:
         self.lost_at, self._lost = recent | dict.fromkeys(lost | self._lost, now), lost
         is_alone = bool(lost) and seen.members <= lost
         is_cut_off = is_alone or not seen.has_api
-        if seen.was_paused or (self._was_cut_off and not (is_alone and seen.has_api)):
+        # a node that returns with a new speaker was really down, so this one was not cut off
+        may_be_right = seen.has_api and (is_alone or seen.last_start_at >= self._cut_off_at)
+        if seen.was_paused or (self._was_cut_off and not may_be_right):
             self._missed.observe((), (now, wall))
             self._silent = frozenset()
         if seen.has_api and not self._had_api and len(lost) == 1:

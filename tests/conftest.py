@@ -24,7 +24,7 @@ settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "fixed"))
 
 # Speakers have the same failover time on every host, as in labs.
 os.environ["FERROLB_DMI_DIR"] = "/nonexistent"
-os.environ.setdefault("FERROLB_LAB_FORK", "1")
+os.environ.setdefault("FERROLB_LAB_FORK", "ferrolb.controller.program ferrolb.speaker.program")
 
 # Shared modules whose failed assertions should show their values, as those of tests do.
 pytest.register_assert_rewrite(

@@ -27,8 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 FORK_VARIABLE: Final = "FERROLB_LAB_FORK"
-
-_PROGRAMS: Final = ("ferrolb.controller.program", "ferrolb.speaker.program")
+"""Lists the modules to import before forking."""
 
 
 class Spare:
@@ -67,9 +66,9 @@ class Spare:
 def fork_spares(count: int) -> list[Spare]:
     """Fork so many, if `FORK_VARIABLE` is set. Call this before any thread or loop starts."""
     spares: list[Spare] = []
-    if not os.environ.get(FORK_VARIABLE):
+    if not (modules := os.environ.get(FORK_VARIABLE, "").split()):
         return spares
-    for module in _PROGRAMS:
+    for module in modules:
         importlib.import_module(module)
     gc.freeze()
     sys.stdout.flush()

@@ -84,7 +84,8 @@ def uses(site, controller, port):
     return found
 
 
-def test_memory_and_metric_series_level_off_within_the_requests(tmp_path):
+def test_memory_and_metric_series_level_off_within_the_requests(tmp_path, monkeypatch):
+    monkeypatch.delenv("FERROLB_LAB_FORK")  # a fork has the supervisor's memory too
     options = lab_options(
         name="churn",
         root=tmp_path,

@@ -478,6 +478,7 @@ def test_a_lab_is_not_up_before_its_controller(tmp_path, monkeypatch):
         "    os._exit(1)\n"
     )
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    monkeypatch.delenv("FERROLB_LAB_FORK")  # a fork would not run that file
     with pytest.raises(LabError, match="controller did not start:\na slow start that fails"):
         Lab.up(LabOptions(nodes=1, root=tmp_path, has_speakers=False)).down()
 

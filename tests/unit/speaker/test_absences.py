@@ -62,6 +62,14 @@ def test_a_dead_node_stays_reported_when_another_dead_one_starts_again():
     assert report(absences, 22, one_booted) == {"n3": True}
 
 
+def test_a_repaired_link_ends_the_report_before_the_others_are_heard():
+    absences = Absences()
+    for now in (0, 20):
+        report(absences, now, replace(ALONE, has_all_links=False))
+    assert report(absences, 22, ALONE) == {}
+    assert report(absences, 26, ALONE) == {"n2": True, "n3": True}
+
+
 def test_nothing_waits_for_the_api_server_to_return():
     absences = Absences()
     for now in (0, 20):

@@ -20,8 +20,18 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName, Service
 
 
-def is_moving(decisions: Decisions, service: Service, nodes: Collection[NodeName]) -> bool:
-    """Return whether a Service that was announced before may be moving from or to these nodes."""
+def is_moving(
+    decisions: Decisions,
+    service: Service,
+    nodes: Collection[NodeName],
+    *,
+    awaited: NodeName | None = None,
+) -> bool:
+    """Return whether a Service that was announced before may be moving from or to these nodes.
+
+    `awaited` is an elected node that does not announce it yet. Its speaker's report may be the
+    cause: nothing else tells that its link is back.
+    """
     snapshot = decisions.snapshot
     if snapshot.now is None:
         return False
@@ -39,6 +49,9 @@ def is_moving(decisions: Decisions, service: Service, nodes: Collection[NodeName
     times = (
         *snapshot.writes.times(service.key, nodes),
         *(decisions.facts[node].started.isoformat() for node in nodes if node in decisions.facts),
+        decisions.facts[awaited].written.isoformat()
+        if awaited and awaited in decisions.facts
+        else "",
     )
     ages = (age_s(snapshot, time) for time in times)
     return any(age is not None and abs(age) < MOVE_S for age in ages)

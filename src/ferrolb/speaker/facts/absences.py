@@ -67,7 +67,7 @@ class Absences:
         self._missed: FirstSeen[NodeName, tuple[float, datetime]] = FirstSeen()
         self._silent: Set[NodeName] = frozenset()
         self._was_cut_off = False
-        self._had_api = True
+        self._had_api = self._had_all_links = True
         self._cut_off_at = -inf
 
     def observe(self, seen: Contacts, *, now: float, wall: datetime) -> None:
@@ -79,7 +79,9 @@ class Absences:
         is_cut_off = is_alone or not seen.has_api
         # a node that returns with a new speaker was really down, so this one was not cut off
         may_be_right = seen.has_api and (is_alone or seen.last_start_at >= self._cut_off_at)
-        if seen.was_paused or (self._was_cut_off and not may_be_right):
+        is_repaired = seen.has_all_links and not self._had_all_links
+        self._had_all_links = seen.has_all_links
+        if seen.was_paused or (self._was_cut_off and (is_repaired or not may_be_right)):
             self._missed.observe((), (now, wall))
             self._silent = frozenset()
         if seen.has_api and not self._had_api and len(lost) == 1:

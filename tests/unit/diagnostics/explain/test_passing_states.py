@@ -59,6 +59,13 @@ def test_an_elected_speaker_has_some_seconds_to_become_ready(explain, after_s, a
     assert explain(objects, after_s=after_s) == answer
 
 
+@pytest.mark.parametrize(("after_s", "health"), [(61, "ok"), (70, "failing")])
+def test_an_elected_node_has_some_seconds_to_announce_after_its_report(explain, after_s, health):
+    reports = [facts(name, written=MINUTE_LATER) for name in ("n1", "n2")]
+    objects = [*UNREPORTED, *served("db", "10.0.0.9"), *reports]
+    assert explain(objects, after_s=after_s)[0] == health
+
+
 def routed(*sessions, reported_at=""):
     labels = {"metallb.io/service-name": "web", "metallb.io/service-namespace": "default"}
     status = {"node": "n1", "serviceName": "web", "serviceNamespace": "default"}

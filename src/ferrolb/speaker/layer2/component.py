@@ -86,7 +86,7 @@ class Layer2:
             is_pinned=speakers.failover.machine.services.is_pinned,
             node_owner=self._node_owner,
             observer=shared.failures,
-            gate=shared.write_gate.is_open,
+            give_way=shared.recorder.give_way,
         )
         self._unannounced = UnannouncedReporter(
             node=shared.node,

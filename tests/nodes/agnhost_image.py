@@ -7,8 +7,8 @@ from pathlib import Path
 
 from ferrolb.sandbox.oci import Image, ImageConfig, pack_layer, write_archive
 
-NAME = "registry.k8s.io/e2e-test-images/agnhost:2.66.1"
-"""What Kubernetes 1.37 asks for."""
+NAME = "registry.k8s.io/e2e-test-images/agnhost:2.68.0"
+"""What Kubernetes 1.38 asks for."""
 TOOLS = ("bash", "curl", "nc.openbsd", "wget")
 """Not busybox's: the tests give options that it does not know."""
 

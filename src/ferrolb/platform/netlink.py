@@ -342,12 +342,12 @@ def _decode_ip(family: int, value: bytes) -> IPAddress | None:
 
 def decode_attributes(body: bytes, start: int) -> Iterator[tuple[int, bytes]]:
     """Yield type and value of the attributes from `start` on; `NetlinkError` at a wrong length."""
-    at = start
-    while at + _ATTRIBUTE.size <= len(body):
+    at, end, head = start, len(body), _ATTRIBUTE.size
+    while at + head <= end:
         size, kind = _ATTRIBUTE.unpack_from(body, at)
-        if not _ATTRIBUTE.size <= size <= len(body) - at:
-            raise NetlinkError(f"attribute length {size} at {at} of {len(body)}")
-        yield kind & _ATTRIBUTE_TYPE_MASK, body[at + _ATTRIBUTE.size : at + size]
+        if not head <= size <= end - at:
+            raise NetlinkError(f"attribute length {size} at {at} of {end}")
+        yield kind & _ATTRIBUTE_TYPE_MASK, body[at + head : at + size]
         at += _align(size)
 
 

@@ -56,7 +56,12 @@ def nested(kind: int, *attributes: bytes) -> bytes:
 def find_attribute(data: bytes, path: Iterable[int]) -> bytes:
     """Return the value of a nested attribute; empty if there is none."""
     for wanted in path:
-        data = next((value for kind, value in decode_attributes(data, 0) if kind == wanted), b"")
+        for kind, value in decode_attributes(data, 0):
+            if kind == wanted:
+                data = value
+                break
+        else:
+            return b""
     return data
 
 

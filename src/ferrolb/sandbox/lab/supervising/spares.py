@@ -102,9 +102,13 @@ def _enter(host: str) -> None:
     """Join the network and the mounts that a command in this namespace gets."""
     folder = Path.cwd()
     argv = exec_argv(host, ["sh", "-c", "echo; read _"])
-    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as guide:
-        assert guide.stdout is not None  # noqa: S101 - it is a pipe
-        guide.stdout.readline()
+    reader, writer = os.pipe()
+    with (
+        subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=writer) as guide,
+        os.fdopen(reader, "rb") as output,
+    ):
+        os.close(writer)
+        output.readline()
         for kind in ("net", "mnt"):
             with Path(f"/proc/{guide.pid}/ns/{kind}").open("rb") as namespace:
                 os.setns(namespace)

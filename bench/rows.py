@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from bench.busy import DEATH, MANY
+from bench.kernel_rules import NODES
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +62,22 @@ def _many_rows(family: str, name: str) -> Iterator[Row]:
         yield Row(f"{family}_{count}_100m_s", f"{services}: at 100m", "s", is_minor=True)
         yield Row(f"{family}_{count}_cpu_s", f"{services}: a survivor's CPU", "s", is_minor=True)
     yield Row(f"{family}_needless", f"{name}: addresses that left a living node", is_minor=True)
+
+
+def _rule_rows() -> Iterator[Row]:
+    labels = {
+        "start": "tunnel: the first write",
+        "decide": "tunnel: choosing the hops",
+        "write": "tunnel: a change or renewal",
+        "check": "tunnel: a check after another table has changed",
+        "count": "counting the connections to a former address",
+        "skip": "the same, if all are to other addresses",
+        "steer": "steering: a write, once a second while a node is dead",
+    }
+    for nodes in NODES:
+        for name, label in labels.items():
+            is_minor = nodes != NODES[-1] or name in {"start", "decide", "check"}
+            yield Row(f"{name}_{nodes}_ms", f"{nodes:,} nodes; {label}", "ms", is_minor=is_minor)
 
 
 def _command_rows() -> Iterator[Row]:
@@ -235,6 +252,11 @@ SECTIONS: Final = {
                 is_minor=True,
             ),
         ],
+    ),
+    "rules": Section(
+        "CPU time for the tunnel and steering, up to {tracked:,} connections",
+        "optional-features",
+        [*_rule_rows()],
     ),
     "replies": Section(
         "Replies: the cost of `reply-via`",

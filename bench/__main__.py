@@ -12,6 +12,7 @@ from tests.support.metallb_published import with_manifest
 
 from bench import pages, saved
 from bench.cases import CASES, Step, steps
+from bench.outdated import outdated_cases
 from bench.planned import results as planned_results
 from bench.planned import run as planned_work
 from bench.planned import table as planned_table
@@ -107,6 +108,12 @@ own go to the folder of --results, as its timelines always do.
 @click.option("--quick", is_flag=True, help="Tiny sizes and one run: shows only that it works.")
 @click.option("--dev-server", is_flag=True, help="Use `ferrolb devserver` wherever possible.")
 @click.option("--publish", is_flag=True, help="With --case: store them in bench/results.jsonl.")
+@click.option(
+    "--outdated",
+    is_flag=True,
+    help="For a release: measure and publish the README's cases, and those whose program has "
+    "changed since their samples.",
+)
 @click.option("--kept-only", is_flag=True, help="Measure nothing; report the kept results.")
 @click.option(
     "--page",
@@ -133,12 +140,15 @@ def main(  # noqa: PLR0913 - one for each option
     quick: bool,
     dev_server: bool,
     publish: bool,
+    outdated: bool,
     kept_only: bool,
     page: Path | None,
     results: Path,
 ) -> None:
     """Measure controller and speakers beside MetalLB's, and print the tables."""
     metallb = _checked_metallb()
+    if outdated:
+        cases, publish = (*cases, *outdated_cases(saved.Run.read(saved.PUBLISHED))), True
     if cases != (PLANNED,) and (PLANNED in cases or columns or events or image):
         raise click.UsageError("`planned` runs alone; only it has --column, --event and --image")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))

@@ -35,6 +35,8 @@ class Case:
     """Measures some rows of the page, in a lab or on an API server of its own."""
 
     measure: Callable[[Trial], Coroutine[None, None, None] | None]
+    program: str = "speaker"
+    """Whose code its figures depend on: `speaker`, `controller` or `commands`."""
     by_turns: bool = True
     """MetalLB gets its own run. Otherwise it runs in the same lab, or has no counterpart."""
     is_repeated: bool = False
@@ -57,7 +59,7 @@ CASES: Final = {
     "bgp": Case(bgp.measure, is_repeated=True, phases=("create", "latency", "start")),
     "outage": Case(large.measure_outages, by_turns=False),
     "restart": Case(large.measure_restarts, by_turns=False),
-    "takeover": Case(takeover.measure, by_turns=False),
+    "takeover": Case(takeover.measure, "controller", by_turns=False),
     "bfd": Case(bfd_speed.measure, by_turns=False),
     "failover": Case(faults.measure),
     "forwarding": Case(forwarding.measure, by_turns=False),
@@ -65,8 +67,8 @@ CASES: Final = {
     "ovn": Case(ovn.measure, by_turns=False),
     "rules": Case(kernel_rules.measure, by_turns=False),
     "replies": Case(replies.measure, by_turns=False),
-    "controller": Case(controller.measure),
-    "reservations": Case(reservations.measure, by_turns=False),
+    "controller": Case(controller.measure, "controller"),
+    "reservations": Case(reservations.measure, "controller", by_turns=False),
     "rest": Case(rest.measure, is_repeated=True),
     "virtual": Case(partial(rest.measure, flags=(VIRTUAL,))),
     "death": Case(busy.measure_death),
@@ -77,7 +79,7 @@ CASES: Final = {
     "large": Case(large.measure_changes, by_turns=False, is_repeated=True),
     "clients": Case(clients.measure, is_repeated=True),
     "pods": Case(pods.measure, by_turns=False),
-    "commands": Case(commands.measure, by_turns=False),
+    "commands": Case(commands.measure, "commands", by_turns=False),
 }
 
 

@@ -11,6 +11,9 @@ from bench.saved import Run
 from bench.tables import span, table_row, values_of, winner_of
 
 _SECTION: Final = re.compile(r"(?<=<!-- figures -->\n).*?(?=<!-- end of figures -->)", re.DOTALL)
+README_CASES: Final = ("death", "clients", "connections", "large")
+"""The cases of the table, apart from `planned`."""
+
 _HEAD: Final = (
     "test, with the defaults (less is better)",
     "FerroLB",

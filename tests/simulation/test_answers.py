@@ -42,6 +42,10 @@ WEEKS = {
     "at 0 cable n2 for 10; at 3 rough-patch n1 for 15",
     "a reporter that hangs": "week production n1 n2; app a l2 Local 10.0.0.64 n1 n2 daemon-set; "
     "day; at 0 off n2 for 8; at 7 pause n1 for 12",
+    "sessions that return just before the API server leaves": "week production n1 n2 n3 n4 "
+    "router=no-ping,password,admin-down; app a l2 Local 10.0.0.67 n2 pre-stop=3; "
+    "app b bgp Local 10.7.0.35 n1 n3; day; at 0 recreate b for 0; at 2 switch all for 3; "
+    "at 2.5 pause b for 1; at 7.5 api all for 3; at 9.5 reboot b for 15",
 }
 
 

@@ -42,6 +42,24 @@ def test_a_node_that_reaches_no_other_gives_them_time_to_contradict():
     assert report(absences, 4, ALONE) == {"n2": True, "n3": True}
 
 
+@pytest.mark.parametrize(
+    ("contacts", "was_isolated"),
+    [
+        (replace(ALONE, has_api=False), True),
+        (replace(WELL, silent=BOTH, has_api=False), True),
+        (ALONE, False),
+        (replace(WELL, silent={"n2"}, has_api=False), False),
+    ],
+)
+def test_a_node_admits_for_a_while_that_it_has_reached_nothing(contacts, was_isolated):
+    absences = Absences()
+    report(absences, 0, contacts)
+    report(absences, 2, WELL)
+    assert absences.was_isolated is was_isolated
+    report(absences, RECONNECTED_S, WELL)
+    assert not absences.was_isolated
+
+
 def test_what_a_node_has_seen_while_cut_off_is_forgotten():
     absences = Absences()
     for now in (0, 20):

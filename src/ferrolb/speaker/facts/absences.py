@@ -61,17 +61,21 @@ class Absences:
         self.unreached: tuple[UnreachedFacts, ...] = ()
         self.trusts_probes = True
         """Whether this speaker's pings and probes say something about other nodes."""
+        self.was_isolated = False
+        """Whether this node has lately lost the API server and the other nodes together."""
         self.lost_at: dict[NodeName, float] = {}
         """When each lately lost node was last so. That may be why probes through it have failed."""
         self._lost: Set[NodeName] = frozenset()
         self._missed: FirstSeen[NodeName, tuple[float, datetime]] = FirstSeen()
         self._silent: Set[NodeName] = frozenset()
         self._was_cut_off = False
-        self._had_api = self._had_all_links = True
+        self._had_api = True
+        self._had_all_links = True
         self._cut_off_at = -inf
+        self._isolated_at = -inf
 
     def observe(self, seen: Contacts, *, now: float, wall: datetime) -> None:
-        """Update `unreached` and `trusts_probes`."""
+        """Update the public attributes."""
         lost = {*seen.silent, *seen.dead, *(self._silent & seen.missing)}
         recent = {name: at for name, at in self.lost_at.items() if now < at + RECONNECTED_S}
         self.lost_at, self._lost = recent | dict.fromkeys(lost | self._lost, now), lost
@@ -90,6 +94,9 @@ class Absences:
         self._was_cut_off, self._had_api = is_cut_off, seen.has_api
         if is_cut_off:
             self._cut_off_at = now
+        if not seen.has_api and (is_alone or len(lost) > 1):
+            self._isolated_at = now
+        self.was_isolated = now < self._isolated_at + RECONNECTED_S
         self.trusts_probes = now >= self._cut_off_at + RECONNECTED_S
         # the gossip takes over, with no gap
         self._silent = {*seen.silent, *(name for name in self._silent if name in seen.missing)}

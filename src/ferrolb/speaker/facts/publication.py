@@ -86,4 +86,5 @@ def _confirmations(facts: NodeFacts) -> int:
 def _essence(facts: NodeFacts) -> object:
     """Return a node report without write time, counters and samples, to detect relevant changes."""
     questions = [(question.address, bool(question.answered)) for question in facts.questions]
-    return replace(facts, written=facts.started, questions=(), lanes=(), addresses=()), questions
+    timeless = replace(facts, written=facts.started, was_isolated=False)
+    return replace(timeless, questions=(), lanes=(), addresses=()), questions

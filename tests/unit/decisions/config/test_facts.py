@@ -94,6 +94,13 @@ def test_a_later_report_disproves_a_death_only_for_a_while():
     assert (late.silent, late.outdated) == ({"b"}, set())
 
 
+@pytest.mark.parametrize(("was_isolated", "silent"), [(True, {"c"}), (False, set())])
+def test_a_returning_node_discredits_a_reporter_only_if_it_was_connected(was_isolated, silent):
+    returned = facts(written=at(20), was_isolated=was_isolated)
+    reports = {"a": written(12, b=2, c=12), "b": returned, "c": facts()}
+    assert gossip_gaps(reports, at(21)).silent == silent
+
+
 def test_an_old_report_about_a_third_node_is_no_sign_of_life():
     later = NOON + timedelta(seconds=5)
     misses_b = facts(written=later, unreached=missing("b").unreached)

@@ -46,6 +46,9 @@ WEEKS = {
     "app a l2 Local 10.0.0.22 n1 n2; app b bgp Local 10.7.0.35 n2 daemon-set pre-stop=3; "
     "app c bgp Local 10.7.0.87 n1; day; at 0 maintenance n4 for 12; at 0 maintenance n3 for 12; "
     "at 0 maintenance n2 for 12; at 3 suspend b for 1",
+    "a speaker that returns just before the API server leaves": "week operator n1 n2 n3 "
+    "router=no-ping; app a l2 Local 10.0.0.115 n2 n3 daemon-set; "
+    "app c bgp Local 10.7.0.120 n2 daemon-set; day; at 0 update c for 6; at 8 api all for 20",
     "sessions that return just before the API server leaves": "week production n1 n2 n3 n4 "
     "router=no-ping,password,admin-down; app a l2 Local 10.0.0.67 n2 pre-stop=3; "
     "app b bgp Local 10.7.0.35 n1 n3; day; at 0 recreate b for 0; at 2 switch all for 3; "
@@ -63,18 +66,20 @@ def test_death_during_an_outage_of_the_api_server_is_reported():
     assert answers.faults_of(parse_story(week + "at 0 api all for 25; at 12 off n2 for 30")) == {}
 
 
-def test_dead_node_stays_reported_when_the_only_other_one_boots():
-    week = "week virtual n1 n2 n3; app c l2 Cluster 10.0.0.45 n2 n3; day; "
-    assert answers.faults_of(parse_story(week + "at 2 off n3 for 45; at 7 off n2 for 20")) == {}
+RETURNS = {
+    "boots": "week virtual n1 n2 n3; app c l2 Cluster 10.0.0.45 n2 n3; day; "
+    "at 2 off n3 for 45; at 7 off n2 for 20",
+    "is repaired": "week defaults-virtual n1 n2 n3 n4 unreachable=n4 router=password,admin-down; "
+    "app a l2 Cluster 10.1.0.19 n1 n2 n3 n4 daemon-set pre-stop=3; "
+    "app b bgp Local 10.7.0.65 n1 n2 n3 n4 pre-stop=3; "
+    "day; at 0 cut b for 20; at 5 patch n3 for 15",
+    "wakes": "week production n1 n2 n3 router=admin-down; app a l2 Cluster 10.0.0.82 n2 n3; "
+    "app c bgp Local 10.7.0.48 n2; day; at 0 pause n2 for 12; at 0.5 off n3 for 45",
+}
 
 
-def test_dead_node_stays_reported_when_a_cut_off_one_returns():
-    week = (
-        "week defaults-virtual n1 n2 n3 n4 unreachable=n4 router=password,admin-down; "
-        "app a l2 Cluster 10.1.0.19 n1 n2 n3 n4 daemon-set pre-stop=3; "
-        "app b bgp Local 10.7.0.65 n1 n2 n3 n4 pre-stop=3; "
-        "day; at 0 cut b for 20; at 5 patch n3 for 15"
-    )
+@pytest.mark.parametrize("week", RETURNS.values(), ids=list(RETURNS))
+def test_dead_node_stays_reported_when_another_one_returns(week):
     assert answers.faults_of(parse_story(week)) == {}
 
 

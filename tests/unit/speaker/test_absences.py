@@ -45,9 +45,10 @@ def test_a_node_that_reaches_no_other_gives_them_time_to_contradict():
 @pytest.mark.parametrize(
     ("contacts", "was_isolated"),
     [
-        (replace(ALONE, has_api=False), True),
-        (replace(WELL, silent=BOTH, has_api=False), True),
-        (ALONE, False),
+        (ALONE, True),
+        (replace(WELL, was_paused=True), True),
+        (replace(WELL, members={*BOTH, "n4"}, silent=BOTH, has_api=False), True),
+        (replace(WELL, members={*BOTH, "n4"}, silent=BOTH), False),
         (replace(WELL, silent={"n2"}, has_api=False), False),
     ],
 )
@@ -58,6 +59,20 @@ def test_a_node_admits_for_a_while_that_it_has_reached_nothing(contacts, was_iso
     assert absences.was_isolated is was_isolated
     report(absences, RECONNECTED_S, WELL)
     assert not absences.was_isolated
+
+
+@pytest.mark.parametrize(
+    ("hears_others", "alone_s", "is_kept"), [(True, 2, True), (False, 2, False), (True, 20, False)]
+)
+def test_a_death_that_was_seen_beside_a_living_node_outlasts_a_short_isolation(
+    hears_others, alone_s, is_kept
+):
+    absences, dead = Absences(), {"n3"}
+    one_dead = replace(WELL, members={"n2"}, missing=dead, former=dead, dead=dead, closed=dead)
+    for now in (0, 10):
+        report(absences, now, replace(one_dead, hears_others=hears_others))
+    report(absences, 10 + alone_s, ALONE)
+    assert report(absences, 12 + alone_s, one_dead) == ({"n3": True} if is_kept else {})
 
 
 def test_what_a_node_has_seen_while_cut_off_is_forgotten():

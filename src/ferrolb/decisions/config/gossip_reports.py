@@ -55,16 +55,14 @@ def gossip_gaps(facts: Mapping[str, NodeFacts], now: datetime | None = None) -> 
     """Find blocked gossip paths and dead nodes in the facts of speakers whose Pods are ready."""
     reports = _Reports(facts, now)
     refuted = {claim for claim in reports.absences if not reports.is_current(claim)}
-    # whoever has missed a speaker that kept running and connected may have been cut off itself
-    outdated = frozenset(
-        claim.by
-        for claim in refuted
-        if facts[claim.about].started <= claim.since and not facts[claim.about].was_isolated
-    )
+    # whoever has missed a speaker that kept running may have been cut off itself
+    wrong = [claim for claim in refuted if facts[claim.about].started <= claim.since]
+    outdated = frozenset(claim.by for claim in wrong)
+    discredited = {claim.by for claim in wrong if not facts[claim.about].was_isolated}
     absences = {
         claim: details
         for claim, details in reports.absences.items()
-        if claim not in refuted and claim.by not in outdated
+        if claim not in refuted and claim.by not in discredited
     }
     pairs = {(claim.by, claim.about) for claim in absences}
     answered = {

@@ -48,6 +48,8 @@ class Contacts:
     """Missing nodes that answer neither a ping nor at a TCP port."""
     has_api: bool
     has_all_links: bool
+    hears_others: bool = False
+    """Whether some node answers this one's pings."""
     last_start_at: float = -inf
     """When a speaker was last seen to be starting."""
     was_paused: bool = False
@@ -62,12 +64,14 @@ class Absences:
         self.trusts_probes = True
         """Whether this speaker's pings and probes say something about other nodes."""
         self.was_isolated = False
-        """Whether this node has lately lost the API server and the other nodes together."""
+        """Whether this node was lately paused, or has reached no other."""
         self.lost_at: dict[NodeName, float] = {}
         """When each lately lost node was last so. That may be why probes through it have failed."""
         self._lost: Set[NodeName] = frozenset()
         self._missed: FirstSeen[NodeName, tuple[float, datetime]] = FirstSeen()
         self._silent: Set[NodeName] = frozenset()
+        self._witnessed_at: dict[NodeName, float] = {}
+        """When each missed node was last so while others answered, and the fault was not here."""
         self._was_cut_off = False
         self._had_api = True
         self._had_all_links = True
@@ -86,21 +90,25 @@ class Absences:
         is_repaired = seen.has_all_links and not self._had_all_links
         self._had_all_links = seen.has_all_links
         if seen.was_paused or (self._was_cut_off and (is_repaired or not may_be_right)):
-            self._missed.observe((), (now, wall))
-            self._silent = frozenset()
+            sure = {name for name, at in self._witnessed_at.items() if now < at + RECONNECTED_S}
+            self._missed.observe(sure, (now, wall))
+            self._silent &= sure
         if seen.has_api and not self._had_api and len(lost) == 1:
             # the network has worked for some seconds by now, so a living node would have answered
             self._silent = lost & seen.closed
         self._was_cut_off, self._had_api = is_cut_off, seen.has_api
         if is_cut_off:
             self._cut_off_at = now
-        if not seen.has_api and (is_alone or len(lost) > 1):
+        if is_alone or seen.was_paused or (len(lost) > 1 and not seen.has_api):
             self._isolated_at = now
         self.was_isolated = now < self._isolated_at + RECONNECTED_S
         self.trusts_probes = now >= self._cut_off_at + RECONNECTED_S
         # the gossip takes over, with no gap
         self._silent = {*seen.silent, *(name for name in self._silent if name in seen.missing)}
         missed = self._missed.observe(sorted({*seen.missing, *self._silent}), (now, wall))
+        self._witnessed_at = {name: self._witnessed_at.get(name, -inf) for name in missed}
+        if seen.hears_others and self.trusts_probes and not seen.was_paused:
+            self._witnessed_at |= dict.fromkeys(missed.keys() & {*seen.closed, *seen.silent}, now)
         patience_s = UNREACHED_S + UNREACHED_PER_MEMBER_S * (len(seen.members) + 1)
         # if this node is the one that is cut off, the others will have said so within the patience
         may_be_own_fault = not seen.has_all_links or (is_alone and len(lost) > 1)

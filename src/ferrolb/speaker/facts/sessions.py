@@ -9,7 +9,7 @@ from ferrolb.platform.net import ForeignSocket, foreign_sockets
 from ferrolb.speaker.facts.first_seen import FirstSeen
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable
+    from collections.abc import Callable, Iterable
     from datetime import datetime
 
     from ferrolb.speaker.bgp.bfd import Bfd
@@ -50,11 +50,9 @@ class SessionObserver:
         """Whether another program listens on the BGP port."""
         return ForeignSocket(_BGP_PORT, None) in self._foreign
 
-    def is_any_up(self, peers: Container[str]) -> bool:
-        """Return whether the session with one of these BGPPeers is established."""
-        return any(
-            one.record.session is not None for one in self._routers() if one.peer.name in peers
-        )
+    def established(self) -> set[str]:
+        """Return the BGPPeers whose session is up."""
+        return {each.peer.name for each in self._routers() if each.record.session is not None}
 
     async def scan(self) -> None:
         """Search for other BGP programs, if a session has changed or the last search is old."""

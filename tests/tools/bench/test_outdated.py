@@ -29,7 +29,7 @@ def outdated_after(changed, root, commit="HEAD"):
     ("changed", "others"),
     [
         ("docs/bgp.md", set()),
-        ("src/ferrolb/diagnostics/report.py", {"commands"}),
+        ("src/ferrolb/diagnostics/__init__.py", {"commands"}),
         ("src/ferrolb/controller/program.py", {"controller", "reservations", "takeover"}),
         ("src/ferrolb/platform/clock.py", set(CASES)),
         ("requirements/run.txt", set(CASES)),

@@ -4,7 +4,7 @@ A case may be left out on one of them only if the dev server's docstring lists t
 `@only_on("real", "the label of that item")`, which the collection checks.
 
 What a server refuses and makes of objects is data beside the suite (`*.json`), a case a line,
-recorded from kube-apiserver 1.34 and, where it differs, 1.37 (`versions.py`). Causes of a refusal
+recorded from kube-apiserver 1.34 and, where it differs, 1.38 (`versions.py`). Causes of a refusal
 are compared as a set, since a real server goes through maps in random order. What a server chooses
 itself, such as addresses, is replaced by words. Refusals for want of a right are asked for without
 a token, as `system:anonymous`: both servers have that user, with next to no rights, and a test

@@ -317,8 +317,9 @@ def test_update_with_a_malformed_resource_version_fails(maps: Objects, name: str
 def test_update_with_another_uid_conflicts(maps: Objects, name: str, space: str) -> None:
     made = maps.made(name)
     answer = maps.put(with_metadata(made, uid=OTHER_UID, resourceVersion=None))
+    prefix = by_version("/registry", "")
     why = (
-        f"StorageError: invalid object, Code: 4, Key: /registry/configmaps/{space}/{name}, "
+        f"StorageError: invalid object, Code: 4, Key: {prefix}/configmaps/{space}/{name}, "
         "ResourceVersion: 0, AdditionalErrorMsg: Precondition failed: UID in precondition: "
         f"{OTHER_UID}, UID in object meta: {made['metadata']['uid']}"
     )
@@ -406,7 +407,7 @@ def test_secret_type_is_immutable(api: ApiServer, space: str, name: str) -> None
     secrets = Objects(api, f"/api/v1/namespaces/{space}/secrets")
     secrets.made(name)
     answer = secrets.merge(name, {"type": "other"})
-    message = f'Invalid value: "other": {IMMUTABLE}'
+    message = f"Invalid value: {by_version('"other"', 'null')}: {IMMUTABLE}"
     assert_invalid(answer, ("type", "FieldValueInvalid", message))
 
 

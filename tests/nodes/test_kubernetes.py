@@ -29,7 +29,8 @@ CANNOT_PASS = (
 TESTS = (
     "change the type and ports of a TCP service",
     "only allow access from service loadbalancer source ranges",
-    "create LoadBalancer Service without NodePort and change it",
+    "create LoadBalancer Service without NodePort with Cluster external traffic policy",
+    "create LoadBalancer Service without NodePort with Local external traffic policy",
     "preserve UDP traffic when server pod cycles for a LoadBalancer service on different nodes",
     "have session affinity work for LoadBalancer service with Local traffic policy",
     "work for type=LoadBalancer",

@@ -148,7 +148,8 @@ def main(  # noqa: PLR0913 - one for each option
     """Measure controller and speakers beside MetalLB's, and print the tables."""
     metallb = _checked_metallb()
     if outdated:
-        cases, publish = (*cases, *outdated_cases(saved.Run.read(saved.PUBLISHED))), True
+        cases += tuple(outdated_cases(saved.Run.read(saved.PUBLISHED)))
+        publish = True
     if cases != (PLANNED,) and (PLANNED in cases or columns or events or image):
         raise click.UsageError("`planned` runs alone; only it has --column, --event and --image")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))

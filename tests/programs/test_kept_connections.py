@@ -171,6 +171,20 @@ async def test_a_blocked_tunnel_leaves_the_time_long_and_a_cordon_idle(log):
         assert (await cluster.after(0.7)).owners == ["n2"]
 
 
+@in_virtual_time
+async def test_a_repaired_tunnel_is_used_within_one_turn_however_many_nodes_there_are():
+    names = [f"n{number}" for number in range(1, 7)]
+    async with running(names, *map(node, names[2:]), containers()) as cluster:
+        (owner,) = led_to(cluster, IP)
+        others = set(names) - {owner}
+        cluster[owner].drops_tunnel = True
+        await asyncio.sleep(45)
+        assert {hop(cluster, name) for name in others} == {None}
+        cluster[owner].drops_tunnel = False
+        await asyncio.sleep(6)
+        assert {hop(cluster, name) for name in others} == {owner}
+
+
 # Cordons
 
 

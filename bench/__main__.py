@@ -111,7 +111,7 @@ own go to the folder of --results, as its timelines always do.
 @click.option(
     "--outdated",
     is_flag=True,
-    help="For a release: measure and publish the README's cases, and those whose program has "
+    help="For a release: measure and publish the README's cases, and those whose code has "
     "changed since their samples.",
 )
 @click.option("--kept-only", is_flag=True, help="Measure nothing; report the kept results.")

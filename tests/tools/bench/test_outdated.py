@@ -33,9 +33,11 @@ def outdated_after(changed, root, commit="HEAD"):
         ("src/ferrolb/controller/program.py", {"controller", "reservations", "takeover"}),
         ("src/ferrolb/platform/clock.py", set(CASES)),
         ("requirements/run.txt", set(CASES)),
+        ("bench/rest.py", {"rest", "virtual"}),
+        ("bench/quota.py", {"many", "thousand", "busy", "starved"}),
     ],
 )
-def test_only_the_cases_of_a_changed_program_are_repeated(tmp_path, changed, others):
+def test_only_the_cases_whose_code_has_changed_are_repeated(tmp_path, changed, others):
     assert outdated_after(changed, tmp_path) == OF_README | others
 
 

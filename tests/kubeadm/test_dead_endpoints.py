@@ -1,4 +1,7 @@
-"""What `--drop-dead-endpoints` saves when the dead node also ran a part of the control plane."""
+"""What `--drop-dead-endpoints` saves when the dead node also ran a part of the control plane.
+
+Steering is off, as under other proxies: it would save this client's connections without any mark.
+"""
 
 import os
 from itertools import islice
@@ -26,7 +29,7 @@ def cluster(tmp_path_factory):
         administrator = Administrator(cluster)
         administrator.build_control_plane()
         administrator.install()
-        deaths.opt_in(cluster, leader="n1", standby="n2")
+        deaths.opt_in(cluster, leader="n1", standby="n2", steers=False)
         cluster.apply(
             *deaths.configuration(),
             *map(deaths.on_each_node, IPS),

@@ -62,7 +62,7 @@ def exposed(name, ip, *, labels=None, **spec):
     return made
 
 
-def opt_in(cluster, *, leader, standby, is_fast=True):
+def opt_in(cluster, *, leader, standby, is_fast=True, steers=True):
     """Turn the feature on by annotations, as under the operator, with two controllers.
 
     `is_fast` gives the speakers a short failover time, so that a cut of a few seconds marks Pods.
@@ -84,8 +84,9 @@ def opt_in(cluster, *, leader, standby, is_fast=True):
     }
     annotated = {"metadata": {"annotations": LABEL}}
     at_once = {"rollingUpdate": {"maxUnavailable": "100%"}}
-    fast = {"metadata": {"annotations": LABEL | {"ferrolb.io/failover-time": "300ms"}}}
-    template = fast if is_fast else annotated
+    settings = {"ferrolb.io/failover-time": "300ms"} if is_fast else {}
+    settings |= {} if steers else {"ferrolb.io/avoid-dead-pods": "false"}
+    template = {"metadata": {"annotations": LABEL | settings}}
     _roll_out(cluster, "daemonset/speaker", template=template, updateStrategy=at_once)
     cluster.kubectl("cordon", standby)
     _roll_out(

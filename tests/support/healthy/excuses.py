@@ -33,6 +33,8 @@ class Excuse(Enum):
     """A speaker's BGP routes end with it, since the router has no graceful restart."""
     FAILBACK = auto()
     """A node that comes first in the election can have the address again."""
+    CORDON = auto()
+    """The node is cordoned, and the Service has only TCP. This excuses no broken connection."""
     GRACE_ENDS = auto()
     """While the speaker restarts, its Node is cordoned or an application's probes fail."""
     STALE_RULES = auto()
@@ -71,13 +73,14 @@ class Excuses:
 
     def for_move(self, app: App, node: str) -> Excuse | None:
         """Return why a layer-2 address may leave a node."""
-        return self._for_loss(app, node) or self._for_end_of_grace(node)
+        excuse = self._for_loss(app, node) or self._for_end_of_grace(node)
+        return excuse or self._for_cordon(app, node)
 
     def for_withdrawal(self, app: App, node: str) -> Excuse | None:
         """Return why a node may withdraw a route."""
         if node in self._nodes_with(SpeakerRestart):
             return Excuse.SESSION_ENDS
-        return self._for_loss(app, node)
+        return self._for_loss(app, node) or self._for_cordon(app, node)
 
     def for_accusation(self, node: str) -> Excuse | None:
         """Return why a node may be called not serving."""
@@ -98,6 +101,10 @@ class Excuses:
             return excuse
         may_fail = app in self._troubled or self._has_policy(AllowList, app)
         return Excuse.OWN_PROBES_FAIL if may_fail and self.for_accusation(node) else None
+
+    def _for_cordon(self, app: App, node: str) -> Excuse | None:
+        is_kept = app.kind is not Kind.UDP
+        return Excuse.CORDON if is_kept and node in self._nodes_with(Drain) else None
 
     def _for_end_of_grace(self, node: str) -> Excuse | None:
         if node not in self._nodes_with(SpeakerRestart):

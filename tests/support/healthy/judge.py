@@ -36,7 +36,8 @@ _WARNING = re.compile(r"(n\d) does not serve: [^.]*")
 class Judge:
     """Within `watching`, no address may leave a node and no node be accused, without an `Excuse`.
 
-    A bystander's connection may break only if its address moves, or its Pod's node is down.
+    A bystander's connection may break only if its Pod's node is down, or if its address moves for
+    another reason than a cordon.
     """
 
     def __init__(self, cluster: HealthyCluster) -> None:
@@ -135,7 +136,8 @@ class Judge:
                 excuse = self._excuses.for_move(self._apps[ip], old)
                 if excuse is None and _winner(ip, (old, new)) == new:
                     excuse = Excuse.FAILBACK
-                self._note_disturbance(ip)
+                if excuse is not Excuse.CORDON:
+                    self._note_disturbance(ip)
                 yield from self._unless(excuse, f"{ip} moved from {old} to {new}")
 
     def _reroutes(self) -> Iterator[str]:
@@ -144,10 +146,12 @@ class Judge:
                 named = {self._node_at[word] for word in words if word in self._node_at}
                 before = self._next_hops[ip]
                 self._next_hops[ip] = before - named if "Deleted" in words else named
-                self._note_disturbance(ip)
-                for node in before - self._next_hops[ip]:
+                for node in before ^ self._next_hops[ip]:
                     excuse = self._excuses.for_withdrawal(self._apps[ip], node)
-                    yield from self._unless(excuse, f"{node} withdrew its route for {ip}")
+                    if excuse is not Excuse.CORDON:
+                        self._note_disturbance(ip)
+                    if node in before:
+                        yield from self._unless(excuse, f"{node} withdrew its route for {ip}")
 
     def _warnings(self) -> Iterator[str]:
         for node in self._layout.nodes:

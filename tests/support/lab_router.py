@@ -5,6 +5,7 @@ import os
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import cycle
 from typing import Any, Final
 
 from tests.support.cluster import service, wait_until
@@ -17,6 +18,9 @@ ROUTER, N1, N2 = "10.99.0.2", "10.99.0.11", "10.99.0.12"
 
 HAS_ROUTER: Final = os.getuid() == 0 and shutil.which("zebra", path="/usr/lib/frr") is not None
 """FRR needs root for its own user."""
+
+_PORTS: Final = cycle(range(10_000, 30_000))
+"""Below those that the kernel chooses for other clients."""
 
 _CONFIG: Final = """
 router bgp 64512
@@ -101,12 +105,13 @@ class RoutedCluster(LabCluster):
         """Return the Pod that answers the router.
 
         The route may be there before the node's kube-proxy knows the address: a connection begun
-        then stays without an answer, the next one gets it.
+        then stays without an answer, the next one gets it. For two minutes, conntrack also keeps
+        the proxy from any later connection with that port, so each attempt has a port of its own.
         """
         argv = ["curl", "-sS", "--connect-timeout", "1", f"http://{ip}/"]
 
         def ask() -> Any:
-            done = self.lab.exec("router", argv)
+            done = self.lab.exec("router", [*argv, "--local-port", str(next(_PORTS))])
             return json.loads(done.stdout) if done.returncode == 0 else None
 
         return str(wait_until(f"{ip} answers", ask)["pod"])

@@ -15,8 +15,8 @@ the first seed is random.
 
 The test fails if any address or route leaves a node, or a node is reported as not serving, without
 a named exception (`tests/support/healthy/excuses.py`). It also fails if such a report lasts for 24
-s after the change, or if a connection to an unchanged Service breaks although its address and Pods
-stay. The output has a command that replays each cluster.
+s after the change, or if a connection to an unchanged Service breaks although its Pods stay, and
+its address stays or only leaves a cordoned node. The output has a command to replay each cluster.
 
 Firewall rules imitate the NetworkPolicies and the failing Pods, a script the plugin's health port,
 and a cut cable the reboot. With `FERROLB_DROP_DEAD_ENDPOINTS=true` in the environment, the test

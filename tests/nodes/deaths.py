@@ -66,6 +66,7 @@ def opt_in(cluster, *, leader, standby, is_fast=True, steers=True):
     """Turn the feature on by annotations, as under the operator, with two controllers.
 
     `is_fast` gives the speakers a short failover time, so that a cut of a few seconds marks Pods.
+    Without `steers`, only the marks keep new connections from a dead node's Pods.
     """
     cluster.apply(_ROLE.read_text())
     cluster.kubectl(
@@ -84,8 +85,11 @@ def opt_in(cluster, *, leader, standby, is_fast=True, steers=True):
     }
     annotated = {"metadata": {"annotations": LABEL}}
     at_once = {"rollingUpdate": {"maxUnavailable": "100%"}}
-    settings = {"ferrolb.io/failover-time": "300ms"} if is_fast else {}
-    settings |= {} if steers else {"ferrolb.io/avoid-dead-pods": "false"}
+    settings = {}
+    if is_fast:
+        settings["ferrolb.io/failover-time"] = "300ms"
+    if not steers:
+        settings["ferrolb.io/avoid-dead-pods"] = "false"
     template = {"metadata": {"annotations": LABEL | settings}}
     _roll_out(cluster, "daemonset/speaker", template=template, updateStrategy=at_once)
     cluster.kubectl("cordon", standby)
